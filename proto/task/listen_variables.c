@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/task/docker_label.h"
+
 const char *listen_variables_tag(size_t count, Ecs__Tag *const *tags)
 {
     for (size_t i = 0; i < count; i++)
@@ -12,13 +14,7 @@ const char *listen_variables_tag(size_t count, Ecs__Tag *const *tags)
 
 const char *listen_variables_label(const Ecs__ContainerDefinition *container)
 {
-    for (size_t i = 0; i < container->n_docker_labels; i++) {
-        const Ecs__MapEntry *label = container->docker_labels[i];
-
-        if (label->key && strcmp(label->key, LISTEN_VARIABLES_LABEL) == 0)
-            return label->value ? label->value : "";
-    }
-    return NULL;
+    return docker_label(container, LISTEN_VARIABLES_LABEL);
 }
 
 bool listen_variables_is_valid(const char *value)

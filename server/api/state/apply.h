@@ -41,7 +41,7 @@ struct changed_task {
     State__HealthState health; /* Health according to its containers' checks. */
     /* Health according to its load balancers (proto/task/target_health.h). */
     State__HealthState targets;
-    uint64_t started_ms;
+    uint64_t started_ms, restarted_ms;
     uint64_t protected_until_ms;
     uint32_t member; /* Its member number plus one; 0: it is not a member. */
     bool silent;

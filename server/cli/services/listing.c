@@ -97,6 +97,8 @@ char *service_tasks_text(const json_t *service)
                          reply_number(service, "desiredCount"));
     if (reply_number(service, "pendingCount") > 0)
         buffer_append_format(&text, ", %lld pending", reply_number(service, "pendingCount"));
+    if (reply_number(service, "completedTasks") > 0)
+        buffer_append_format(&text, ", %lld completed", reply_number(service, "completedTasks"));
     json_array_foreach(deployments, i, one)
     {
         buffer_append_text(&text, i == 0 ? " (" : ", ");
@@ -137,10 +139,12 @@ static void add_row(struct table *table, const json_t *service)
     scope(text_free) char *completed = error ? advice_complete(error) : NULL;
     scope(text_free) char *tasks = mem_format("%lld/%lld", reply_number(service, "runningCount"),
                                               reply_number(service, "desiredCount"));
+    const bool has_completed =
+        reply_number(service, "completedTasks") > 0 && reply_number(service, "desiredCount") == 0;
 
     table_add(table, reply_text(service, "name"));
     table_add(table, condition);
-    table_add(table, tasks);
+    table_add(table, has_completed ? "completed" : tasks);
     table_add(table, json_string_value(json_array_get(addresses, 0)));
     table_add(table, completed);
 }

@@ -10,6 +10,8 @@
 #include "proto/codec/message.h"
 #include "proto/prefetch.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "proto/task/docker_label.h"
+#include "proto/task/image_volumes.h"
 #include "proto/task/listen_variables.h"
 #include "proto/task/member.h"
 #include "proto/task/secret_file.h"
@@ -18,6 +20,7 @@
 #include "proto/task/volume.h"
 #include "proto/worker.pb-c.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
@@ -553,6 +556,24 @@ static int add_volumes(struct assembly *all, const State__Task *task,
                                        all->response->definitions[at]->spec, assignment));
 }
 
+/* The task's definition must have been added already. */
+static int add_is_sole(struct assembly *all, const State__Task *task,
+                       Worker__Assignment *assignment)
+{
+    size_t at = find_definition(all->response, task);
+    const Ecs__RegisterTaskDefinitionRequest *spec =
+        at < all->response->n_definitions ? all->response->definitions[at]->spec : NULL;
+    scope(service_record_free) State__Service *service = NULL;
+    int r = 0;
+
+    if (task->service_seq && (docker_label_of_first(spec, SOLE_HOSTNAME_LABEL) ||
+                              docker_label_of_first(spec, KEPT_VOLUMES_LABEL)))
+        r = table_service(all->dispatch->turn->txn, task->service_seq, &service);
+    assignment->is_sole =
+        service && service->desired_count <= 1 && !daemon_requested(service->spec);
+    return r < 0 ? err_up(r) : 0;
+}
+
 static int add_assignment(struct assembly *all, State__Task *task, const State__TaskStatus *status)
 {
     /* A task keeps running while its targets drain. */
@@ -605,6 +626,8 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
         r = add_definition(all, task, starts);
     if (r == 0 && starts)
         r = add_volumes(all, task, assignment);
+    if (r == 0 && starts)
+        r = add_is_sole(all, task, assignment);
     return r < 0 || !starts ? err_up(r) : err_up(add_role(all, task, assignment));
 }
 

@@ -152,7 +152,7 @@ static int feed_service(struct view *view, struct txn *txn, uint64_t seq)
 struct health_report {
     State__HealthState checks; /* From the containers' own health checks. */
     State__HealthState targets;
-    uint64_t started_ms;
+    uint64_t started_ms, restarted_ms;
     bool silent;
 };
 
@@ -160,7 +160,8 @@ struct health_report {
  * if there is one, the time that the task has run is ignored. */
 static uint64_t healthy_ms(const struct health_report *report, const struct feed_time *time)
 {
-    uint64_t at_ms = report->started_ms + time->healthy_after_ms;
+    uint64_t at_ms =
+        (report->restarted_ms ? report->restarted_ms : report->started_ms) + time->healthy_after_ms;
 
     if (report->silent)
         return VIEW_NEVER;
@@ -213,7 +214,7 @@ static void put_task(struct view *view, const struct feed_time *time, const Stat
 
     set_health(&put,
                &(struct health_report){status->health, targets_health(status), status->started_ms,
-                                       status->silent},
+                                       status->restarted_ms, status->silent},
                time);
     view_put_task(view, &put);
 }
@@ -258,7 +259,8 @@ static void update_from_change(struct view *view, const struct change *change,
     };
 
     set_health(&put,
-               &(struct health_report){task->health, task->targets, task->started_ms, task->silent},
+               &(struct health_report){task->health, task->targets, task->started_ms,
+                                       task->restarted_ms, task->silent},
                time);
     view_put_task(view, &put);
 }

@@ -16,6 +16,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/logs/firelens.h"
 #include "proto/supervise.pb-c.h"
+#include "proto/task/docker_label.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_requires.h"
 #include "server/worker/firelens/router_config.h"
@@ -230,13 +231,16 @@ static void set_runtime(const struct spec_source *spec_source, Supervise__Spec *
     spec->own_users = spec_source->own_users;
 }
 
-/* Return the image digest that the deployment has pinned, or "" if the worker resolves the name
- * itself. */
+/* Return the image digest that the definition or the deployment has pinned, or "" if the worker
+ * resolves the name itself. */
 static const char *image_digest(const struct spec_source *spec_source,
                                 const Ecs__ContainerDefinition *definition)
 {
     const Worker__Assignment *assignment = spec_source->assignment;
+    const char *label = docker_label(definition, IMAGE_DIGEST_LABEL);
 
+    if (label && text_starts_with(label, "sha256:"))
+        return label;
     if (definition->version_consistency == ECS__VERSION_CONSISTENCY__VALUE__disabled)
         return "";
     for (size_t i = 0; i < assignment->n_images; i++)
@@ -341,6 +345,8 @@ static char *set_container(const struct spec_source *spec_source, Supervise__Con
         return problem;
     spec_health(out, definition);
     out->definition = merge(definition, override);
+    if (spec_source->assignment->is_sole && !definition->hostname)
+        out->definition->hostname = mem_string(docker_label(definition, SOLE_HOSTNAME_LABEL));
     out->terminal = definition->pseudo_terminal;
     out->interactive = definition->interactive;
     set_limits(spec_source, out, definition);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -13,13 +14,16 @@
 #include "base/scope.h"
 #include "base/text.h"
 #include "proto/codec/message.h"
+#include "proto/task/docker_label.h"
 #include "proto/task/image_volumes.h"
+#include "proto/task/restart_rule.h"
 #include "server/system/clock.h"
 #include "server/worker/logs/error_line.h"
 #include "server/worker/runtime/cgroup.h"
 #include "server/worker/runtime/cgroup_tree.h"
 #include "server/worker/supervisor/checks/container_check.h"
 #include "server/worker/supervisor/container_driver.h"
+#include "server/worker/supervisor/image_report.h"
 #include "server/worker/supervisor/stop_signal.h"
 #include "storage/files/file.h"
 
@@ -27,6 +31,10 @@ enum {
     START_TIMEOUT_MS = 60000, /* For an OCI runtime; volumes may be slow. */
     WAIT_QUIET_MS = 3000,     /* Most waits last milliseconds, so only report longer ones. */
     WAIT_MAX_MS = 3 * 3600 * 1000,
+    /* As in Docker, the delay of a restart doubles until the program runs for RESTART_STABLE_MS. */
+    RESTART_FIRST_MS = 100,
+    RESTART_MAX_MS = 60000,
+    RESTART_STABLE_MS = 10000,
     HEALTH_LOG_BYTES = 16 << 10,
     TAIL_BYTES = 8192,
     OOM_CHECK_DELAY_MS = 100, /* From an OOM event until the kernel has counted the kill. */
@@ -219,19 +227,6 @@ static void report_gpus(const Supervise__Container *spec, State__Container *repo
         report->gpu_ids[report->n_gpu_ids] = mem_format("%u", spec->gpus[report->n_gpu_ids]);
 }
 
-static void report_image_volumes(const Supervise__Container *spec, State__Container *report)
-{
-    scope(buffer_fini) struct buffer text = {0};
-    bool is_requested = false;
-
-    for (size_t i = 0; spec->definition && i < spec->definition->n_docker_labels; i++)
-        is_requested |= text_equals(spec->definition->docker_labels[i]->key, IMAGE_VOLUMES_LABEL);
-    for (size_t i = 0; is_requested && i < spec->image->n_volumes; i++)
-        buffer_append_format(&text, "%s%s", i ? "," : IMAGE_VOLUMES_PREFIX,
-                             spec->image->volumes[i]);
-    message_set_text(&report->reason, mem_string(buffer_text(&text)));
-}
-
 static void on_started(struct container *container)
 {
     const Supervise__Container *spec = container->spec;
@@ -244,7 +239,7 @@ static void on_started(struct container *container)
     message_set_text(&report->runtime_id, mem_format("%d", (int)container->main.pid));
     if (spec->image) {
         message_set_text(&report->image_digest, mem_string(spec->image->digest));
-        report_image_volumes(spec, report);
+        message_set_text(&report->reason, image_report_volumes(spec));
         watch_memory(container);
     }
     if (spec->n_gpus && !report->n_gpu_ids)
@@ -309,6 +304,32 @@ bool container_may_restart(const struct container *container, uint64_t now_ms)
     for (size_t i = 0; i < policy->n_ignored_exit_codes; i++)
         if (policy->ignored_exit_codes[i] == container->report->exit_code)
             return false;
+    return true;
+}
+
+void container_postpone(struct container *container, char *reason, uint64_t until_ms)
+{
+    container->start_at_ms = until_ms;
+    container->report->state = STATE__TASK_STATE__TASK_PENDING;
+    message_set_text(&container->report->reason, reason);
+}
+
+bool container_plan_restart(struct container *container, uint64_t now_ms)
+{
+    const State__Container *report = container->report;
+    const struct restart_rule rule =
+        restart_rule_parse(docker_label(container->spec->definition, RESTART_LABEL));
+
+    if (!restart_rule_repeats(rule, report->exit_code, report->restart_count))
+        return false;
+    if (now_ms - container->started_ms >= RESTART_STABLE_MS)
+        container->restart_delay_ms = 0;
+    container->restart_delay_ms =
+        MIN(MAX(2 * container->restart_delay_ms, RESTART_FIRST_MS), RESTART_MAX_MS);
+    container_postpone(container, mem_format("Restarting after exit code %d", report->exit_code),
+                       now_ms + container->restart_delay_ms);
+    if (container->spec->health_check)
+        container->report->health = STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     return true;
 }
 
@@ -385,6 +406,8 @@ bool container_tick(struct container *container, uint64_t now_ms, uint64_t *next
     if (!container->main.pid) {
         if (container_is_waiting(container) && container->report_wait_at_ms > now_ms)
             lower_deadline(next_ms, container->report_wait_at_ms);
+        if (container_is_waiting(container))
+            lower_deadline(next_ms, container->start_at_ms);
         return false;
     }
     kill_when_due(&container->main, &container->kill_at_ms, now_ms);

@@ -32,6 +32,8 @@ struct container {
     struct launch main;
     struct launch check;        /* The running health check, if any. */
     uint64_t started_ms;        /* Last start. All times here are clock_steady_ms(). */
+    uint64_t start_at_ms;       /* The end of container_postpone(); 0: it is not postponed. */
+    uint64_t restart_delay_ms;  /* The last one, with RESTART_LABEL. */
     uint64_t report_wait_at_ms; /* When to start reporting what it is waiting for. */
     uint64_t
         start_deadline_ms;  /* When to kill an OCI runtime that has not started the container. */
@@ -76,6 +78,14 @@ void container_fail(struct container *container, char *reason);
  * container_start(). As in ECS, it must have run for restartAttemptPeriod, and its exit code must
  * not be in ignoredExitCodes. */
 bool container_may_restart(const struct container *container, uint64_t now_ms);
+
+/* Make a container that does not run PENDING, and not to be started before `until_ms`. Takes
+ * ownership of `reason`. */
+void container_postpone(struct container *container, char *reason, uint64_t until_ms);
+
+/* After the container exited by itself, postpone its next start if its RESTART_LABEL calls for
+ * one. Returns whether it does. */
+bool container_plan_restart(struct container *container, uint64_t now_ms);
 
 /* Return whether others should stop waiting for this container to become healthy or to exit: its
  * startTimeout has passed, or the 3 hours that ECS leaves a task PENDING. */

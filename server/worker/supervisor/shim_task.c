@@ -8,7 +8,9 @@
 
 #include "base/mem.h"
 #include "base/must.h"
+#include "base/text.h"
 #include "proto/codec/message.h"
+#include "proto/task/docker_label.h"
 #include "proto/task/task_network.h"
 #include "server/system/clock.h"
 #include "server/worker/firelens/router.h"
@@ -23,7 +25,10 @@
 #include "server/worker/supervisor/checks/listen_wait.h"
 #include "server/worker/supervisor/container.h"
 #include "server/worker/supervisor/container_driver.h"
+#include "server/worker/supervisor/image_report.h"
 #include "server/worker/supervisor/process.h"
+
+enum { UNKEPT_WAIT_MS = 60000 }; /* A client that is watching acts within a second. */
 
 static const char worker_dir[] = "../.."; /* A supervisor runs in DIR/tasks/ID. */
 
@@ -101,10 +106,22 @@ static void record_health_cause(struct shim_task *task, State__HealthState healt
 {
     Command__TaskReport *report = task->state->report;
 
-    message_set_text(&report->cause, mem_string(""));
+    if (report->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY) /* Keep that of a restart. */
+        message_set_text(&report->cause, mem_string(""));
     for (size_t i = 0; i < task->count && health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY; i++)
         if (task->containers[i].spec->essential && task->containers[i].report->health == health)
             message_set_text(&report->cause, stopped_reason_unhealthy(&task->containers[i]));
+}
+
+/* A container that has failed is not ready until it runs again. */
+static State__HealthState health_of(const struct container *container)
+{
+    const State__Container *report = container->report;
+
+    return report->state == STATE__TASK_STATE__TASK_PENDING && container->restart_delay_ms &&
+                   report->exit_code != 0
+               ? STATE__HEALTH_STATE__HEALTH_UNKNOWN
+               : report->health;
 }
 
 /* The task's health is the worst of its essential containers that have a health check. */
@@ -116,7 +133,7 @@ static void update_health(struct shim_task *task)
         health = STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     for (size_t i = 0; i < task->count; i++)
         if (task->containers[i].spec->essential)
-            health = health_worse(health, task->containers[i].report->health);
+            health = health_worse(health, health_of(&task->containers[i]));
     /* Other containers are still waiting for it to become healthy. */
     if (health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY &&
         task->state->report->state == STATE__TASK_STATE__TASK_PENDING)
@@ -309,6 +326,22 @@ static void start_proxy(struct shim_task *task, const Supervise__Network *networ
                      mem_format("CannotStartContainerError: %s", problem));
 }
 
+/* Act on the labels that ask about the container's image before it starts. */
+static void inspect_image(struct shim_task *task, struct container *container)
+{
+    const Supervise__Container *spec = container->spec;
+    char *unkept = image_report_unkept(task->spec, spec);
+
+    if (unkept)
+        container_postpone(container, unkept, clock_steady_ms() + UNKEPT_WAIT_MS);
+    if (spec->image &&
+        text_equals(docker_label(spec->definition, IMAGE_DIGEST_LABEL), IMAGE_DIGEST_RESOLVE)) {
+        message_set_text(&container->report->image_digest, mem_string(spec->image->digest));
+        stop_because(task, STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
+                     mem_string("The task has only resolved its image"));
+    }
+}
+
 void shim_task_prepared(struct shim_task *task)
 {
     Supervise__Prepared *prepared;
@@ -336,6 +369,8 @@ void shim_task_prepared(struct shim_task *task)
         prepared->containers[i]->n_file_systems = 0;
         task->spec->containers[i]->holder = prepared->containers[i]->holder;
         container_publish(&task->containers[i], prepared->network->containers[i]);
+        if (!task->stopping)
+            inspect_image(task, &task->containers[i]);
     }
     if (prepared->network)
         task->state->report->interface = steal(prepared->network->interface);
@@ -406,7 +441,10 @@ static bool try_container(struct shim_task *task, struct container *container)
 {
     uint64_t now_ms = clock_steady_ms();
 
-    for (size_t i = 0; i < container->spec->n_waits; i++) {
+    if (now_ms < container->start_at_ms)
+        return false;
+    container->start_at_ms = 0;
+    for (size_t i = 0; !container->started_ms && i < container->spec->n_waits; i++) {
         const Supervise__Wait *wait = container->spec->waits[i];
         const struct container *other = &task->containers[wait->container];
         enum wait_state state = check_dependency(other->report, wait->until);
@@ -425,7 +463,11 @@ static bool try_container(struct shim_task *task, struct container *container)
             return true;
         }
     }
+    if (container->started_ms && container->report->exit_code != 0)
+        listen_wait_begin(&task->listen_wait, task->spec, now_ms);
     start_container(task, container);
+    if (container->started_ms)
+        update_health(task);
     return true;
 }
 
@@ -438,9 +480,24 @@ static size_t count_in(const struct shim_task *task, State__TaskState state)
     return count;
 }
 
-void shim_task_advance(struct shim_task *task)
+static void run_if_started(struct shim_task *task)
 {
     Command__TaskReport *report = task->state->report;
+
+    if (task->stopping || report->state != STATE__TASK_STATE__TASK_PENDING)
+        return;
+    for (size_t i = 0; i < task->count; i++) /* One may already wait for its restart. */
+        if (task->containers[i].report->state == STATE__TASK_STATE__TASK_PENDING &&
+            !task->containers[i].restart_delay_ms)
+            return;
+    report->state = STATE__TASK_STATE__TASK_RUNNING;
+    report->started_ms = clock_wall_ms();
+    listen_wait_begin(&task->listen_wait, task->spec, clock_steady_ms());
+    update_health(task);
+}
+
+void shim_task_advance(struct shim_task *task)
+{
     bool moved = true;
 
     while (moved && !task->stopping) {
@@ -451,13 +508,7 @@ void shim_task_advance(struct shim_task *task)
     }
     if (task->stopping)
         stop_unneeded(task);
-    if (task->stopping || report->state != STATE__TASK_STATE__TASK_PENDING ||
-        count_in(task, STATE__TASK_STATE__TASK_PENDING) > 0)
-        return;
-    report->state = STATE__TASK_STATE__TASK_RUNNING;
-    report->started_ms = clock_wall_ms();
-    listen_wait_begin(&task->listen_wait, task->spec, clock_steady_ms());
-    update_health(task);
+    run_if_started(task);
 }
 
 /* ---- container exits */
@@ -477,6 +528,19 @@ static bool ran_out_of_memory(struct shim_task *task)
     return more;
 }
 
+/* Follow the container's RESTART_LABEL. The task's cause then shows whether it has failed. */
+static bool restart_by_rule(struct shim_task *task, struct container *container)
+{
+    scope(text_free) char *cause =
+        container->report->exit_code != 0 ? stopped_reason_exited(container) : mem_string("");
+
+    if (!container_plan_restart(container, clock_steady_ms()))
+        return false;
+    update_health(task);
+    message_set_text(&task->state->report->cause, steal(cause));
+    return true;
+}
+
 static void container_ended(struct shim_task *task, struct container *container)
 {
     bool killed_by_us = container->kill_at_ms == UINT64_MAX;
@@ -492,6 +556,8 @@ static void container_ended(struct shim_task *task, struct container *container)
     if (out_of_memory)
         message_set_text(&container->report->reason,
                          mem_string("OutOfMemoryError: Container killed due to memory usage"));
+    if (!task->stopping && restart_by_rule(task, container))
+        return;
     if (container->spec->essential && !task->stopping)
         message_set_text(&task->state->report->cause, stopped_reason_exited(container));
     if (container->spec->essential)

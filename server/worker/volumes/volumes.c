@@ -487,6 +487,17 @@ static bool has_tmpfs(const Supervise__Container *container, const char *path)
     return false;
 }
 
+bool volumes_are_declared_at(const Supervise__Container *container, const char *path)
+{
+    for (size_t i = 0; i < container->definition->n_mount_points; i++) {
+        const char *mounted = container->definition->mount_points[i]->container_path;
+
+        if (mounted && is_same_path(mounted, path))
+            return true;
+    }
+    return has_tmpfs(container, path);
+}
+
 /* Add a VOLUME of the image. It is removed with the task, because the definition has no name for
  * it. */
 static char *add_anonymous(struct collector *collector, const Supervise__Container *container,

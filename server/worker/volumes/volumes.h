@@ -34,6 +34,8 @@ char *volumes_find(const Supervise__Spec *spec, const Supervise__Container *cont
                    struct volumes *out);
 /* Return whether something is mounted at this path in the container. */
 bool volumes_has(const struct volumes *volumes, const char *destination);
+/* Return whether the container's definition has a mount point or a tmpfs at this path. */
+bool volumes_are_declared_at(const Supervise__Container *container, const char *path);
 /* Add a mount for a file in the task's directory, unless the destination is taken. Copies
  * `path`. */
 void volumes_add(struct volumes *volumes, const char *path, const char *destination);

@@ -74,6 +74,12 @@ int deployment_healthy(struct apply *a, const struct loaded *service, uint64_t d
 /* Stop delaying the deployment's starts. */
 void deployment_reset_backoff(State__Deployment *deployment);
 
+/* ---- images (apply_images.c) */
+
+/* Give a new revision the digests of an earlier one with the same task definition, if that has
+ * IMAGE_DIGEST_LABEL. The caller frees them. */
+int images_inherit(struct apply *a, State__ServiceRevision *revision);
+
 /* ---- workers on which tasks keep failing (avoid_worker.c) */
 
 /* Handle a service task that failed to start or exited too soon. Its deployment may avoid that

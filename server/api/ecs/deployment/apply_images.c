@@ -6,13 +6,17 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/text.h"
+#include "proto/task/docker_label.h"
+#include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/render.h"
 #include "server/api/state/tables_write.h"
 
-enum { LEVEL_IMAGES = 2 };
+enum { LEVEL_IMAGES = 2, LEVEL_INHERITED_IMAGES = 4 };
 
 static const State__ImageDigest *find_image(const State__ServiceRevision *revision,
                                             const char *container)
@@ -121,4 +125,26 @@ int images_pin(struct apply *a, const struct task_pair *pair, State__TaskStatus 
     if (r < 0 || !revision)
         return r < 0 ? err_up(r) : 0;
     return err_up(record_digests(a, task, after, revision));
+}
+
+int images_inherit(struct apply *a, State__ServiceRevision *revision)
+{
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    scope(scan_fini) struct scan scan =
+        scan_rollouts(a->txn, &service_revision_table, revision->service_seq);
+    const State__ServiceRevision *earlier;
+    uint32_t level = 0;
+    int r = apply_level(a, &level);
+
+    if (r == 0 && level >= LEVEL_INHERITED_IMAGES)
+        r = table_task_definition(a->txn, revision->family, revision->revision, &definition);
+    if (!definition || !docker_label_of_first(definition->spec, IMAGE_DIGEST_LABEL))
+        return r < 0 ? err_up(r) : 0;
+    while (revision->n_images == 0 && scan_next(&scan, &earlier))
+        if (earlier->revision == revision->revision &&
+            text_equals(earlier->family, revision->family))
+            for (size_t i = 0; i < earlier->n_images; i++)
+                ADD(revision, images,
+                    (State__ImageDigest *)message_copy(&earlier->images[i]->base));
+    return err_up(scan.error);
 }

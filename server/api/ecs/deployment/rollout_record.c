@@ -194,6 +194,8 @@ int record_revision(struct apply *a, const State__Service *service,
     if (r >= 0)
         r = HOOKS_CALL(revision_creating, a, service, &revision);
     if (r >= 0)
+        r = images_inherit(a, &revision);
+    if (r >= 0)
         r = table_put(a->txn, &service_revision_table, &revision);
     for (size_t i = 0; i < revision.n_images; i++)
         message_free(&revision.images[i]->base);

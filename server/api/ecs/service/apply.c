@@ -478,8 +478,10 @@ static int update(struct apply *a, struct loaded *service, const Command__Update
 
     if (r < 0)
         return err_up(r);
-    if (body->request->has_desired_count)
+    if (body->request->has_desired_count) {
         record->desired_count = (uint32_t)body->request->desired_count;
+        record->completed_tasks = record->abandoned_tasks = 0;
+    }
     set_percents(record, body->request->deployment_configuration);
     spec_update(record, body->request);
     record->steady = false;

@@ -284,6 +284,7 @@ static void report_change(struct apply *a, const State__Task *task, const State_
                                      .health = status->health,
                                      .targets = targets_health(status),
                                      .started_ms = status->started_ms,
+                                     .restarted_ms = status->restarted_ms,
                                      .protected_until_ms = status->protected_until_ms,
                                      .member = task->member ? task->member->number + 1 : 0,
                                      .silent = status->silent,

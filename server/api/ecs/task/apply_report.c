@@ -21,6 +21,7 @@
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/task/lost.h"
+#include "server/api/ecs/task/restarts.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"
 
@@ -30,6 +31,8 @@ enum {
     START_SUCCESS_MS = 10 * 1000,
     /* Consecutive failed starts that trigger the service's "unable to start" event. */
     FAILURES_BEFORE_EVENT = 3,
+    /* Restarts in place that follow each other faster count as one failure. */
+    RESTART_BURST_MS = 700,
     CAUSE_BYTES_MAX = 512,
     BINDINGS_MAX = 100, /* Per container. */
     GPUS_MAX = 100,     /* Per container. */
@@ -180,20 +183,30 @@ static void append_cause(struct buffer *text, const Command__TaskReport *report)
         buffer_append_text(text, ".");
 }
 
-static int add_failure_event(struct apply *a, const State__Task *task,
-                             const Command__TaskReport *report, const State__TaskStatus *after)
+/* `what` follows the names of the service and the task. */
+static int add_task_event(struct apply *a, const State__Task *task, const char *what,
+                          const Command__TaskReport *report)
 {
     scope(buffer_fini) struct buffer text = {0};
-    const char *reason = *after->stopped_reason ? after->stopped_reason : "no reason was given";
     struct loaded *service;
     int r = load_service(a, task->service_seq, &service);
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    buffer_append_format(&text, "(service %s) (task %s) %s: %s", service->service->name, task->id,
-                         after->started_ms ? "stopped" : "failed to start", reason);
+    buffer_append_format(&text, "(service %s) (task %s) %s", service->service->name, task->id,
+                         what);
     append_cause(&text, report);
     return err_up(service_add_event(a, service, "", buffer_text(&text)));
+}
+
+static int add_failure_event(struct apply *a, const State__Task *task,
+                             const Command__TaskReport *report, const State__TaskStatus *after)
+{
+    const char *reason = *after->stopped_reason ? after->stopped_reason : "no reason was given";
+
+    return err_up(add_task_event(
+        a, task, apply_text(a, "%s: %s", after->started_ms ? "stopped" : "failed to start", reason),
+        report));
 }
 
 /* Add ECS's back-off event, once per run of consecutive failures. */
@@ -238,20 +251,59 @@ static int handle_stopped(struct apply *a, const State__Task *task,
     return err_up(r);
 }
 
+/* Such a task does not count against its deployment, which has no other task to delay. */
+static int handle_final_end(struct apply *a, const struct task_pair *pair,
+                            const Command__TaskReport *report, const State__TaskStatus *after,
+                            enum task_ending ending)
+{
+    int r = pair->status->desired_stopped ? 0 : restarts_retire(a, pair->task, ending);
+
+    if (r < 0 || after->state != STATE__TASK_STATE__TASK_STOPPED)
+        return err_up(r);
+    return err_up(ending == ENDING_COMPLETED
+                      ? add_task_event(a, pair->task, "has completed", report)
+                      : add_failure_event(a, pair->task, report, after));
+}
+
 static int update_service(struct apply *a, const struct task_pair *pair,
                           const Command__TaskReport *report, const State__TaskStatus *after)
 {
     bool starts_stopping = !pair->status->desired_stopped && after->desired_stopped;
+    enum task_ending ending = ENDING_REPLACED;
     int r = 0;
 
     if (pair->task->service_seq == 0 || stopped_by_manager(pair->status))
         return 0;
     if (starts_stopping)
         r = service_leave_steady_state(a, pair->task->service_seq);
+    if (r == 0 && after->desired_stopped)
+        r = restarts_find_ending(a, pair->task, report, after, &ending);
+    if (r == 0 && ending != ENDING_REPLACED)
+        return err_up(handle_final_end(a, pair, report, after, ending));
     if (r == 0 && after->state == STATE__TASK_STATE__TASK_STOPPED)
         r = handle_stopped(a, pair->task, report, after);
     else if (r == 0 && starts_stopping && failure_of(a, report, after) != FAILURE_LATE)
         r = deployment_failing(a, pair->task);
+    return err_up(r);
+}
+
+/* Count a restart in place like the replacement of a failed task, so that the circuit breaker and
+ * the service's condition see a program that keeps crashing. */
+static int handle_restart(struct apply *a, const struct task_pair *pair,
+                          const Command__TaskReport *report)
+{
+    const State__TaskStatus *status = pair->status;
+    const uint64_t since_ms = status->restarted_ms ? status->restarted_ms : status->started_ms;
+    int r;
+
+    if (status->restarted_ms && a->now_ms < status->restarted_ms + RESTART_BURST_MS)
+        return 0;
+    r = add_task_event(a, pair->task, "failed and was restarted", report);
+    if (r == 0)
+        r = service_leave_steady_state(a, pair->task->service_seq);
+    if (r == 0)
+        r = deployment_failure(
+            a, pair->task, a->now_ms < since_ms + START_SUCCESS_MS ? FAILURE_SOON : FAILURE_LATE);
     return err_up(r);
 }
 
@@ -261,16 +313,9 @@ int task_report_failed_checks(struct apply *a, const State__Task *task,
                               const Command__TaskReport *report)
 {
     static const Command__TaskReport none = COMMAND__TASK_REPORT__INIT;
-    scope(buffer_fini) struct buffer text = {0};
-    struct loaded *service;
-    int r = load_service(a, task->service_seq, &service);
 
-    if (r != 0)
-        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    buffer_append_format(&text, "(service %s) (task %s) failed container health checks",
-                         service->service->name, task->id);
-    append_cause(&text, report ? report : &none);
-    return err_up(service_add_event(a, service, "", buffer_text(&text)));
+    return err_up(
+        add_task_event(a, task, "failed container health checks", report ? report : &none));
 }
 
 /* Add a service event for an unhealthy task. The scheduler replaces the task, and stops it once the
@@ -384,7 +429,7 @@ static int update_in_same_state(struct apply *a, const struct task_pair *pair,
     State__TaskStatus after = *pair->status;
     struct stored_containers stored;
     uint32_t level = 0;
-    bool fails, must_stop = false;
+    bool fails, was_restarted = false, must_stop = false;
     int r = has_early_address(pair->status, report) ? apply_level(a, &level) : 0;
 
     if (r == 0 && level >= LEVEL_EARLY_ADDRESS)
@@ -395,8 +440,12 @@ static int update_in_same_state(struct apply *a, const struct task_pair *pair,
     after.health = health_of(report);
     set_containers(&stored, report, &after);
     r = after.absent ? lost_task_return(a, pair, &after, &must_stop) : 0;
+    if (r == 0)
+        r = restarts_find_failure(a, pair, report, &was_restarted);
     if (r < 0)
         return err_up(r);
+    if (was_restarted)
+        after.restarted_ms = a->now_ms;
     fails = after.health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY &&
             pair->status->health != after.health && !after.desired_stopped;
     if (after.n_targets > 0)
@@ -405,6 +454,8 @@ static int update_in_same_state(struct apply *a, const struct task_pair *pair,
         r = task_change(a, pair, &after, must_stop);
     if (r == 0 && fails)
         r = handle_unhealthy(a, pair->task, report);
+    if (r == 0 && was_restarted)
+        r = handle_restart(a, pair, report);
     return err_up(r);
 }
 

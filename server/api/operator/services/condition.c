@@ -226,6 +226,27 @@ static int check_crashes(struct exam *exam)
     return err_up(r);
 }
 
+static int check_abandoned(struct exam *exam)
+{
+    const uint32_t count = exam->service->abandoned_tasks;
+    struct task_failures failures = {.deployment_seq = exam->service->primary_deployment_seq,
+                                     .since_ms = exam->primary ? exam->primary->created_ms : 0,
+                                     .only_newest = true};
+    scope(text_free) char *cause = NULL;
+    int r;
+
+    if (count == 0)
+        return 0;
+    r = events_find_failures(exam->render->txn, exam->service->seq, &failures);
+    cause = failures.newest ? event_gist(failures.newest) : NULL;
+    free(failures.newest);
+    add_problem(
+        exam, exam->service->desired_count ? CONDITION_DEGRADED : CONDITION_FAILING, "ABANDONED",
+        mem_format("%u %s ended, and the restart policy allows no replacement%s%s", count,
+                   count == 1 ? "task has" : "tasks have", cause ? ": " : "", cause ? cause : ""));
+    return err_up(r);
+}
+
 /* ---- replicated databases */
 
 /* This precedes the waits of single tasks, so that it says first whether the database serves. */
@@ -321,8 +342,9 @@ int service_assess(const struct render *render, const struct alarm_links *alarms
                    struct assessment *out)
 {
     static int (*const checks[])(struct exam *) = {
-        check_progress, check_failing, check_replication, check_waiting, check_listeners,
-        check_errors,   check_health,  check_alarms,      check_crashes, check_rolled_back,
+        check_progress, check_failing,   check_abandoned,   check_replication,
+        check_waiting,  check_listeners, check_errors,      check_health,
+        check_alarms,   check_crashes,   check_rolled_back,
     };
     struct exam exam = {render, alarms, coverage, service, .result = out};
     Operator__ServiceCondition *report =
@@ -334,6 +356,8 @@ int service_assess(const struct render *render, const struct alarm_links *alarms
     report->has_running_count = report->has_pending_count = true;
     SET(report, desired_count, as_count(service->desired_count));
     SET(report, settled, service->steady);
+    if (service->completed_tasks > 0)
+        SET(report, completed_tasks, as_count(service->completed_tasks));
     for (size_t i = 0; i < sizeof checks / sizeof *checks && r == 0; i++)
         r = checks[i](&exam);
     report->condition = mem_string(condition_names[out->condition]);
