@@ -192,7 +192,7 @@ def test_a_broken_service_fails_up_and_holds_back_its_dependents(project, servic
 
 
 def test_a_job_that_failed_when_it_was_repeated_no_longer_counts_as_completed(project):
-    project.write({"job": box(command="mkdir /d/once", restart="no", volumes=["./d:/d"])})
+    project.write({"job": box(command="mkdir /d/once", deploy={"mode": "replicated-job"}, volumes=["./d:/d"])})
     project.up()
     assert project.up()["changes"] == []
     assert "exit code 1" in project.fails("--force-recreate") and "exit code 1" in project.fails()

@@ -171,7 +171,9 @@ static int up_main(int argc, char **argv)
         {"scale", "SERVICE=COUNT", "Override a service's number of tasks",
          FLAG_LIST(scales, &scale_count, NAMES_MAX)},
         {"build", NULL, "Build images again", FLAG_AT(&run.options.rebuilds)},
-        {"force-recreate", NULL, "Replace all tasks, pulling their images again",
+        {"pull", "POLICY", "always, missing or never: override each service's pull_policy",
+         FLAG_AT(&run.options.pull_policy)},
+        {"force-recreate", NULL, "Replace all tasks, and run completed ones again",
          FLAG_AT(&run.options.recreates)},
         {"remove-orphans", NULL, "Remove the project's services that are not in the file",
          FLAG_AT(&run.options.removes_orphans)},
@@ -191,6 +193,10 @@ static int up_main(int argc, char **argv)
                                     "and print their addresses."},
           true);
     project_read(&run.project, &run.read);
+    if (text_equals(run.options.pull_policy, "policy"))
+        run.options.pull_policy = NULL;
+    if (plan_pull_period(run.options.pull_policy) < 0)
+        return cli_misused(run.program, "--pull must be always, missing or never");
     counts = parse_scales(&run.project, scales, scale_count);
     if (!find_cluster(&run))
         return finish_change(&run, NULL, NULL);

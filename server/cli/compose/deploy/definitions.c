@@ -1,7 +1,11 @@
 #include "server/cli/compose/deploy/definitions.h"
 
+#include <sys/param.h>
+
 #include "base/hex.h"
 #include "base/text.h"
+#include "proto/task/docker_label.h"
+#include "server/cli/compose/deploy/pins.h"
 #include "server/system/random_bytes.h"
 
 #define DIGEST_TAG "compose:digest"
@@ -88,10 +92,21 @@ static void prune_secrets(struct deploy *deploy, const json_t *used)
 
 /* ---- definitions */
 
+/* Several steps read the same revisions. A family's name is not cached, as its meaning changes. */
 static json_t *describe(struct deploy *deploy, const char *name)
 {
-    return call_unless(deploy, "*ClientException", ECS "DescribeTaskDefinition", "{s:s, s:[s]}",
-                       "taskDefinition", name, "include", "TAGS");
+    json_t *described = json_object_get(deploy->definitions, name);
+
+    if (described)
+        return described;
+    if (!deploy->definitions)
+        deploy->definitions = pool_pack(deploy->project, "{}");
+    described = call_unless(deploy, "*ClientException", ECS "DescribeTaskDefinition",
+                            "{s:s, s:[s]}", "taskDefinition", name, "include", "TAGS");
+    name = text_at(described, "taskDefinition.taskDefinitionArn");
+    if (!json_object_get(deploy->definitions, name))
+        json_object_set(deploy->definitions, name, described);
+    return json_object_get(deploy->definitions, name);
 }
 
 static bool is_own(const struct deploy *deploy, const json_t *described)
@@ -109,7 +124,80 @@ json_t *definition_find(struct deploy *deploy, const char *name)
                : NULL;
 }
 
-json_t *definition_ensure(struct deploy *deploy, const struct plan_service *service)
+json_t *definition_in_use(struct deploy *deploy, const struct plan_service *service)
+{
+    const char *arn =
+        text_at(json_object_get(deploy->services, service->ecs_name), "taskDefinition");
+    json_t *described = arn ? describe(deploy, arn) : NULL;
+
+    return is_own(deploy, described) ? described : NULL;
+}
+
+static json_t *list_families(struct deploy *deploy)
+{
+    return call_list(deploy, ECS "ListTaskDefinitionFamilies", "families", "{s:s}", "familyPrefix",
+                     plan_ecs_name(deploy->project, ""));
+}
+
+static json_t *list_revisions(struct deploy *deploy, const char *family, const char *status)
+{
+    return call_list(deploy, ECS "ListTaskDefinitions", "taskDefinitionArns", "{s:s, s:s, s:s}",
+                     "familyPrefix", family, "status", status, "sort", "DESC");
+}
+
+json_t *definition_newest(struct deploy *deploy, const struct plan_service *service)
+{
+    const char *arn;
+    json_t *described;
+
+    if (!deploy->families)
+        deploy->families = list_families(deploy);
+    if (!array_contains(deploy->families, value_at(service->definition, "family")))
+        return NULL;
+    described = definition_find(deploy, service->ecs_name);
+    arn = described ? NULL : text_at(list_revisions(deploy, service->ecs_name, "INACTIVE"), "0");
+    if (arn)
+        described = describe(deploy, arn);
+    return is_own(deploy, described) ? described : NULL;
+}
+
+const char *definition_label(const json_t *described, const char *key)
+{
+    return json_string_value(json_object_get(
+        value_at(described, "taskDefinition.containerDefinitions.0.dockerLabels"), key));
+}
+
+static void deregister(struct deploy *deploy, const char *arn)
+{
+    call(deploy, ECS "DeregisterTaskDefinition", "{s:s}", "taskDefinition", arn);
+    json_object_del(deploy->definitions, arn);
+}
+
+void definition_delete(struct deploy *deploy, const char *arn)
+{
+    deregister(deploy, arn);
+    call(deploy, ECS "DeleteTaskDefinitions", "{s:[s]}", "taskDefinitions", arn);
+}
+
+/* Return whether a revision that matches the plan also has the right image. One that has never run
+ * would resolve the tag by itself, so it is withdrawn if the digest is known by now. */
+static bool accept_image(struct deploy *deploy, const struct plan_service *service,
+                         const json_t *described, bool needs_label)
+{
+    const char *pin = pin_of(deploy, service), *runs = pin_of_definition(described);
+
+    if (!pin ||
+        json_equal(value_at(service->request, "desiredCount"), pool_pack(deploy->project, "i", 0)))
+        return true;
+    if (!runs && !service->is_job)
+        deregister(deploy, text_at(described, "taskDefinition.taskDefinitionArn"));
+    if (needs_label)
+        return text_equals(definition_label(described, IMAGE_DIGEST_LABEL), pin);
+    return runs ? text_equals(runs, pin) : service->is_job;
+}
+
+/* The pin is not part of the digest, because a first revision runs the same image without it. */
+static json_t *ensure(struct deploy *deploy, const struct plan_service *service, bool needs_label)
 {
     struct project *project = deploy->project;
     const char *candidates[] = {
@@ -129,11 +217,24 @@ json_t *definition_ensure(struct deploy *deploy, const struct plan_service *serv
     for (size_t i = 0; i < sizeof candidates / sizeof *candidates; i++) {
         json_t *described = definition_find(deploy, candidates[i]);
 
-        if (text_equals(tag_value(value_at(described, "tags"), DIGEST_TAG), digest))
+        if (text_equals(tag_value(value_at(described, "tags"), DIGEST_TAG), digest) &&
+            accept_image(deploy, service, described, needs_label))
             return described;
     }
     json_array_append_new(tags, json_pack("{s:s, s:s}", "key", DIGEST_TAG, "value", digest));
+    pin_request(deploy, service, request);
+    deploy->families = NULL;
     return call(deploy, ECS "RegisterTaskDefinition", "O", request);
+}
+
+json_t *definition_ensure(struct deploy *deploy, const struct plan_service *service)
+{
+    return ensure(deploy, service, false);
+}
+
+json_t *definition_ensure_pinned(struct deploy *deploy, const struct plan_service *service)
+{
+    return ensure(deploy, service, true);
 }
 
 /* Add the images and secrets of a definition to a set. */
@@ -152,40 +253,39 @@ static void add_uses(struct project *project, const json_t *described, json_t *u
     }
 }
 
-static void prune_family(struct deploy *deploy, const char *family, const char *status,
-                         json_t *used)
+static void prune_family(struct deploy *deploy, const char *family, bool keeps_pin, json_t *used)
 {
     const json_t *service = json_object_get(deploy->services, family);
-    const bool is_active = strcmp(status, "ACTIVE") == 0;
-    const size_t kept = is_active && (service || json_object_get(deploy->databases, family) ||
-                                      plan_find_ecs(deploy->plan, family))
-                            ? REVISIONS_KEPT
-                            : 0;
+    json_t *arns = list_revisions(deploy, family, "ACTIVE");
+    const size_t active_count = json_array_size(arns);
+    const size_t kept =
+        service || json_object_get(deploy->databases, family) || plan_find_ecs(deploy->plan, family)
+            ? MIN(active_count, REVISIONS_KEPT)
+            : 0;
 
-    foreach_item (arn, call_list(deploy, ECS "ListTaskDefinitions", "taskDefinitionArns",
-                                 "{s:s, s:s, s:s}", "familyPrefix", family, "status", status,
-                                 "sort", "DESC")) {
-        const json_t *described = describe(deploy, json_string_value(arn));
+    json_array_extend(arns, list_revisions(deploy, family, "INACTIVE"));
+    foreach_item (item, arns) {
+        const char *arn = json_string_value(item);
+        const json_t *described = describe(deploy, arn);
 
-        if (arn_index < kept || array_find(value_at(service, "deployments"), "taskDefinition",
-                                           json_string_value(arn))) {
+        if (item_index < kept ||
+            array_find(value_at(service, "deployments"), "taskDefinition", arn))
             add_uses(deploy->project, described, used);
-        } else if (is_own(deploy, described)) {
-            call(deploy, ECS "DeregisterTaskDefinition", "{s:O}", "taskDefinition", arn);
-            call(deploy, ECS "DeleteTaskDefinitions", "{s:[O]}", "taskDefinitions", arn);
-        }
+        else if (!is_own(deploy, described))
+            continue;
+        else if (item_index > 0 || !keeps_pin || !pin_of_definition(described))
+            definition_delete(deploy, arn);
+        else if (active_count > 0)
+            deregister(deploy, arn);
     }
 }
 
-void definitions_prune(struct deploy *deploy)
+void definitions_prune(struct deploy *deploy, bool keeps_pins)
 {
     json_t *used = pool_pack(deploy->project, "{}");
 
-    foreach_item (family, call_list(deploy, ECS "ListTaskDefinitionFamilies", "families", "{s:s}",
-                                    "familyPrefix", plan_ecs_name(deploy->project, ""))) {
-        prune_family(deploy, json_string_value(family), "ACTIVE", used);
-        prune_family(deploy, json_string_value(family), "INACTIVE", used);
-    }
+    foreach_item (family, list_families(deploy))
+        prune_family(deploy, json_string_value(family), keeps_pins, used);
     prune_secrets(deploy, used);
     if (!project_failed(deploy->project))
         images_prune(deploy, used);

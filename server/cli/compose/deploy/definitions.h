@@ -16,10 +16,26 @@ json_t *definition_find(struct deploy *deploy, const char *name);
 /* Like definition_find(), for the planned revision, which is registered if it is new. */
 json_t *definition_ensure(struct deploy *deploy, const struct plan_service *service);
 
+/* Like definition_ensure(), for a standalone task, which has no earlier deployment to take its
+ * image's digest from. */
+json_t *definition_ensure_pinned(struct deploy *deploy, const struct plan_service *service);
+
+/* Like definition_find(), for the revision that the ECS service has. */
+json_t *definition_in_use(struct deploy *deploy, const struct plan_service *service);
+
+/* The same for the newest of its family, which after `down` is inactive. */
+json_t *definition_newest(struct deploy *deploy, const struct plan_service *service);
+
+/* Return a docker label of a described definition, or NULL. */
+const char *definition_label(const json_t *described, const char *key);
+
+void definition_delete(struct deploy *deploy, const char *arn);
+
 void secrets_apply(struct deploy *deploy);
 
-/* Remove old revisions, keeping a few for rollbacks, and what only they named. */
-void definitions_prune(struct deploy *deploy);
+/* Remove old revisions, keeping a few for rollbacks, and what only they named. With `keeps_pins`,
+ * the last one of a service that is gone stays, inactive. */
+void definitions_prune(struct deploy *deploy, bool keeps_pins);
 
 /* legacy.c: return the value for compose_plan.is_legacy. */
 bool project_is_legacy(struct deploy *deploy);

@@ -2,12 +2,13 @@
 
 #include "base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/compose/deploy/steps.h"
 
 enum { ATTEMPTS_MAX = 5 };
 
-void deploy_init(struct deploy *deploy, const struct compose_plan *plan, struct contact *contact,
+void deploy_init(struct deploy *deploy, struct compose_plan *plan, struct contact *contact,
                  const struct deploy_options *options)
 {
     struct project *project = plan->project;
@@ -58,6 +59,7 @@ static bool start_over(struct deploy *deploy, unsigned *attempts)
     deploy_report("retrying", json_object_iter_key(json_object_iter(errors)));
     sleep(*attempts);
     json_object_clear(errors);
+    deploy->definitions = deploy->families = deploy->pins = NULL;
     if (deploy->services)
         services_list(deploy);
     return true;
@@ -88,6 +90,7 @@ static void attempt_up(struct deploy *deploy)
     json_t *orphans;
 
     resources_list(deploy);
+    kept_volumes_recall(deploy);
     deploy_check(deploy);
     if (deploy->options.is_dry_run || project_failed(deploy->project))
         return;
@@ -97,10 +100,13 @@ static void attempt_up(struct deploy *deploy)
         json_array_append_new(orphans, json_pack("[O, s]", database, ALIAS_MARK));
     volumes_place(deploy);
     secrets_apply(deploy);
+    pins_pull_due(deploy);
     resources_apply(deploy);
     deploy_roll_out(deploy);
+    if (json_array_size(deploy->changes) > 0)
+        pins_read(deploy);
     resources_prune(deploy, orphans);
-    definitions_prune(deploy);
+    definitions_prune(deploy, true);
 }
 
 void deploy_up(struct deploy *deploy)
@@ -124,7 +130,9 @@ void deploy_down(struct deploy *deploy, json_t *volumes)
         databases = databases_remove(deploy, volumes != NULL);
         resources_list(deploy);
         resources_prune(deploy, databases);
-        definitions_prune(deploy);
+        definitions_prune(deploy, volumes == NULL);
+        if (volumes)
+            kept_volumes_list(deploy, volumes);
         volumes_remove(deploy, volumes);
     } while (start_over(deploy, &attempts));
 }

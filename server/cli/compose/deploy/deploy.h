@@ -13,13 +13,14 @@
 
 struct deploy_options {
     bool rebuilds, recreates, removes_orphans, is_dry_run, upgrades;
+    const char *pull_policy; /* Overrides those of the services. May be NULL. */
     uint32_t timeout_s;
 };
 
 struct deploy {
     struct project *project;
     struct contact *contact;
-    const struct compose_plan *plan;
+    struct compose_plan *plan;
     struct deploy_options options;
     json_t *services;           /* ECS name -> the description of each of the project's services. */
     json_t *databases;          /* The same for its DB instances. */
@@ -28,6 +29,9 @@ struct deploy {
     json_t *ids;                /* For plan_resolve(). */
     json_t *changes;            /* What was changed, for the user. */
     json_t *conditions;         /* The last result of services_read(). */
+    json_t *definitions; /* ARN -> description, of those that were read; see definitions.c. */
+    json_t *families;    /* The project's task definition families, or NULL until listed. */
+    json_t *pins;        /* Service -> pin (pins.h), or NULL until they are read. */
     bool was_answered;
     bool may_retry; /* The error is a manager's failure, as in a change of leader. */
 };
@@ -37,7 +41,7 @@ void deploy_build_plan(struct compose_plan *plan, struct contact *contact,
                        const struct deploy_options *options, json_t *scales);
 
 /* Borrows the plan and the contact for its lifetime. Lists the project's services. */
-void deploy_init(struct deploy *deploy, const struct compose_plan *plan, struct contact *contact,
+void deploy_init(struct deploy *deploy, struct compose_plan *plan, struct contact *contact,
                  const struct deploy_options *options);
 
 /* Deploy the plan, and wait until all services run. */

@@ -1,6 +1,7 @@
 /* A job runs once for each revision of its definition, which is tagged when it has succeeded. */
 #include "base/text.h"
 #include "proto/task/short_id.h"
+#include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/system/clock.h"
 
@@ -34,7 +35,7 @@ static bool has_succeeded(const json_t *task)
            text_equals(text_at(task, "stopCode"), "EssentialContainerExited");
 }
 
-static void await_end(struct deploy *deploy, const char *arn)
+const json_t *task_await_end(struct deploy *deploy, const char *arn)
 {
     const char *awaited = pool_format(deploy->project, "the task %s to end", arn);
 
@@ -42,7 +43,7 @@ static void await_end(struct deploy *deploy, const char *arn)
         json_auto_t *task = describe_task(deploy, arn);
 
         if (has_ended(task) || !deploy_pause(deploy, start_ms, awaited))
-            return;
+            return pool_keep(deploy->project, steal(task));
     }
 }
 
@@ -59,7 +60,7 @@ static const char *find_task(struct deploy *deploy, const struct plan_service *s
             return json_string_value(arn);
         if (!has_ended(task) &&
             text_equals(text_at(task, "startedBy"), starter_of(deploy->project)))
-            await_end(deploy, json_string_value(arn));
+            task_await_end(deploy, json_string_value(arn));
     }
     return NULL;
 }
@@ -107,7 +108,11 @@ const char *job_start(struct deploy *deploy, const struct plan_service *service,
     task = find_task(deploy, service, arn, "RUNNING");
     if (!task && !repeats && !completed)
         task = find_task(deploy, service, arn, "STOPPED");
-    return task ? task : run_task(deploy, service, arn);
+    if (task)
+        return task;
+    return run_task(
+        deploy, service,
+        text_at(definition_ensure_pinned(deploy, service), "taskDefinition.taskDefinitionArn"));
 }
 
 bool job_poll(struct deploy *deploy, const struct plan_service *service, const char *task)
@@ -134,7 +139,7 @@ void tasks_await_end(struct deploy *deploy, const char *service)
          status++)
         foreach_item (arn, call_list(deploy, ECS "ListTasks", "taskArns", "{s:s, s:s}",
                                      "serviceName", service, "desiredStatus", *status))
-            await_end(deploy, json_string_value(arn));
+            task_await_end(deploy, json_string_value(arn));
 }
 
 void jobs_stop(struct deploy *deploy)
@@ -145,5 +150,5 @@ void jobs_stop(struct deploy *deploy)
     foreach_item (arn, arns)
         call(deploy, ECS "StopTask", "{s:O, s:s}", "task", arn, "reason", "cais compose down");
     foreach_item (arn, arns)
-        await_end(deploy, json_string_value(arn));
+        task_await_end(deploy, json_string_value(arn));
 }

@@ -49,7 +49,7 @@ bool project_is_legacy(struct deploy *deploy)
     }
     if (!exists || deploy->options.upgrades)
         return false;
-    project_note(project, project->name,
+    project_warn(project, project->name,
                  "keeps the rules of version 0.3.0, which deployed it. To opt in to Docker's rules "
                  "(docs/guides/compose.md), add --upgrade once; that restarts the services");
     return true;

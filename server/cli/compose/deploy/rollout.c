@@ -9,22 +9,24 @@
 
 enum {
     FAILING_MS =
-        30000,       /* Programs may exit for this long while the services that they need start. */
+        30000, /* Programs may exit for this long while the services that they need start. */
+    INSPECT_MS = 200,
     PROOF_MS = 5000, /* Nothing else shows that a task without checks is not about to exit. */
 };
 
 enum phase { PHASE_WAITING, PHASE_STARTED, PHASE_RUNNING, PHASE_READY };
 
 struct progress {
-    const struct plan_service *service;
+    struct plan_service *service;
     const json_t *definition;
-    enum phase phase;    /* A service that fails falls back to an earlier one. */
-    const char *id;      /* Its deployment, or a job's task. */
-    double since;        /* When the deployment was created, by the managers' clock. */
-    uint64_t failing_ms; /* When it was first seen to fail since it was last ready, or 0. */
-    uint64_t doubted_ms; /* When it was last seen not to run, or 0. */
-    bool may_roll_back;  /* The circuit breaker decides when failing tasks end the deployment. */
-    const char *status;  /* As last reported. */
+    enum phase phase;      /* A service that fails falls back to an earlier one. */
+    const char *id;        /* Its deployment, or a job's task. */
+    double since;          /* When the deployment was created, by the managers' clock. */
+    uint64_t failing_ms;   /* When it was first seen to fail since it was last ready, or 0. */
+    uint64_t doubted_ms;   /* When it was last seen not to run, or 0. */
+    uint64_t inspected_ms; /* When its pending task was last read, or its deployment was started. */
+    bool may_roll_back;    /* The circuit breaker decides when failing tasks end the deployment. */
+    const char *status;    /* As last reported. */
 };
 
 static const char *arn_of(const struct progress *progress)
@@ -73,6 +75,7 @@ static void start(struct deploy *deploy, struct progress *progress)
         return;
     }
     primary = service_apply(deploy, progress->service, arn_of(progress));
+    progress->inspected_ms = clock_steady_ms();
     progress->id = text_at(primary, "id");
     progress->since = json_number_value(value_at(primary, "createdAt"));
     progress->may_roll_back =
@@ -118,7 +121,7 @@ static void give_up(struct deploy *deploy, const struct progress *progress, cons
                   progress->service->ecs_name, contact_flags_text(deploy->contact));
 }
 
-/* Docker would not repeat a program that has finished its work. */
+/* A legacy project repeats a program that has finished its work. */
 static bool has_finished(const struct plan_service *service, const char *error)
 {
     const char *code = error ? strstr(error, ", exit code ") : NULL,
@@ -152,7 +155,12 @@ static void check_failure(struct deploy *deploy, struct progress *progress, cons
                 error);
     else if (problem_text(condition, "DEPLOYMENT_FAILED"))
         give_up(deploy, progress, "failed", error);
-    else if (failing && has_finished(progress->service, error))
+    else if (problem_text(condition, "ABANDONED"))
+        give_up(deploy, progress, "failed", problem_text(condition, "ABANDONED"));
+    else if (progress->service->is_server && reply_number(condition, "completedTasks") > 0)
+        give_up(deploy, progress, "exits with code 0, and is not restarted",
+                "it has ports or a healthcheck, so its program should keep running");
+    else if (deploy->plan->is_legacy && failing && has_finished(progress->service, error))
         give_up(deploy, progress, "exits with code 0, and is restarted each time",
                 "add `restart: \"no\"` to run it once");
     else if (failing && !(progress->may_roll_back && problem_text(condition, "TASKS_FAILING")) &&
@@ -169,6 +177,8 @@ static bool is_proven(struct progress *progress, const json_t *condition)
 {
     const json_int_t desired = reply_number(condition, "desiredCount");
 
+    if (desired == 0)
+        return true;
     if ((!is_checked(progress->service) && new_task_count(condition) < desired) ||
         (problem_text(condition, "CRASHES") &&
          (!progress->doubted_ms || new_task_count(condition) < desired)))
@@ -190,6 +200,9 @@ static char *counts_text(const struct plan_service *service, json_int_t running,
 /* Say no more than the checks prove. */
 static const char *ready_text(const struct plan_service *service, const json_t *condition)
 {
+    if (reply_number(condition, "completedTasks") > 0 &&
+        reply_number(condition, "desiredCount") == 0)
+        return "completed";
     if (problem_text(condition, "ERRORS"))
         return "running, but recent requests failed";
     if (value_at(service->container, "healthCheck") ||
@@ -199,6 +212,21 @@ static const char *ready_text(const struct plan_service *service, const json_t *
     return is_checked(service)
                ? "accepts connections; without a healthcheck, nothing shows that it works"
                : "running; without a healthcheck, nothing shows that it works";
+}
+
+/* Deploy the service again if its new task waits for other volumes. Return whether it does. */
+static bool adapt_volumes(struct deploy *deploy, struct progress *progress, const json_t *condition)
+{
+    if (reply_number(condition, "pendingCount") == 0 ||
+        reply_number(condition, "desiredCount") != 1 ||
+        clock_steady_ms() - progress->inspected_ms < INSPECT_MS)
+        return false;
+    progress->inspected_ms = clock_steady_ms();
+    if (!kept_volumes_discover(deploy, progress->service, arn_of(progress)))
+        return false;
+    progress->definition = definition_ensure(deploy, progress->service);
+    start(deploy, progress);
+    return true;
 }
 
 static void watch_service(struct deploy *deploy, struct progress *progress)
@@ -211,7 +239,7 @@ static void watch_service(struct deploy *deploy, struct progress *progress)
     scope(text_free) char *counts = counts_text(progress->service, running, desired);
 
     check_failure(deploy, progress, condition);
-    if (project_failed(deploy->project))
+    if (project_failed(deploy->project) || adapt_volumes(deploy, progress, condition))
         return;
     if (progress->service->is_daemon && desired == 0)
         obstacle = "waiting for a worker that matches";

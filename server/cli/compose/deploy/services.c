@@ -1,8 +1,11 @@
 /* Lists, creates, updates and deletes the project's ECS services. */
 #include "base/text.h"
 #include "proto/limits/ecs.h"
+#include "proto/task/restart_rule.h"
+#include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"
+#include "server/cli/services/listing.h"
 #include "server/system/clock.h"
 
 #define BREAKER "deploymentCircuitBreaker"
@@ -92,10 +95,20 @@ void service_prepare(struct deploy *deploy, const struct plan_service *service,
     send_change(deploy, ECS "CreateService", request);
 }
 
-static void add_tags(struct deploy *deploy, const json_t *actual, json_t *tags)
+/* Tags that were added by hand stay. LOST_AFTER_TAG comes with `restart: "no"`, and cannot be
+ * combined with a lease. */
+static void update_tags(struct deploy *deploy, const struct plan_service *service,
+                        const json_t *actual, json_t *tags)
 {
+    const bool has_lease = text_equals(tag_value(value_at(actual, "tags"), "cais:exclusive"), "on");
+
+    if (tag_value(value_at(actual, "tags"), LOST_AFTER_TAG) && !tag_value(tags, LOST_AFTER_TAG) &&
+        text_equals(definition_label(definition_in_use(deploy, service), RESTART_LABEL), "no"))
+        call(deploy, ECS "UntagResource", "{s:s, s:[s]}", "resourceArn",
+             text_at(actual, "serviceArn"), "tagKeys", LOST_AFTER_TAG);
     foreach_item (tag, tags)
-        if (!array_contains(value_at(actual, "tags"), tag))
+        if (!array_contains(value_at(actual, "tags"), tag) &&
+            !(has_lease && text_equals(text_at(tag, "key"), LOST_AFTER_TAG)))
             call(deploy, ECS "TagResource", "{s:s, s:[O]}", "resourceArn",
                  text_at(actual, "serviceArn"), "tags", tag);
 }
@@ -118,6 +131,27 @@ static bool needs_new_tasks(const json_t *actual, const json_t *request)
            text_equals(text_at(primary_of(actual), "rolloutState"), "FAILED");
 }
 
+/* Return whether the tasks that the service lacks have completed their work. */
+static bool has_completed(struct deploy *deploy, const struct plan_service *service,
+                          const json_t *actual, const json_t *request)
+{
+    const json_int_t missing =
+        reply_number(request, "desiredCount") - reply_number(actual, "desiredCount");
+    json_auto_t *conditions = NULL;
+
+    if (deploy->plan->is_legacy || service->is_server || missing <= 0 ||
+        !value_at(actual, "events.0") || differs(actual, request, "desiredCount"))
+        return false;
+    conditions =
+        services_read(NULL, deploy->contact, CLUSTER, (const char *[]){service->ecs_name}, 1);
+    if (!conditions)
+        project_error(deploy->project, service->name, "%s", contact_problem(deploy->contact));
+    if (reply_number(value_at(conditions, "0"), "completedTasks") != missing)
+        return false;
+    deploy_report(service->name, "has exited with code 0; --force-recreate runs it again");
+    return true;
+}
+
 const json_t *service_apply(struct deploy *deploy, const struct plan_service *service,
                             const char *definition)
 {
@@ -127,11 +161,12 @@ const json_t *service_apply(struct deploy *deploy, const struct plan_service *se
     const bool is_forced = deploy->options.recreates || needs_new_tasks(actual, request);
     const char *action;
 
-    add_tags(deploy, actual, value_at(request, "tags"));
+    update_tags(deploy, service, actual, value_at(request, "tags"));
     json_object_del(request, "tags");
     json_object_del(request, "serviceName");
     json_object_del(request, "schedulingStrategy");
-    if (!is_forced && !differs(actual, request, NULL))
+    if (!is_forced &&
+        (!differs(actual, request, NULL) || has_completed(deploy, service, actual, request)))
         return primary_of(actual);
     action = !was_running                                            ? "starting"
              : is_forced || differs(actual, request, "desiredCount") ? "updating"

@@ -38,6 +38,9 @@ bool job_poll(struct deploy *deploy, const struct plan_service *service, const c
 /* Stop the project's running jobs, and wait for them. */
 void jobs_stop(struct deploy *deploy);
 
+/* Wait until the task has stopped, and return its description, or NULL if it is gone. */
+const json_t *task_await_end(struct deploy *deploy, const char *arn);
+
 /* Wait until the service's tasks have stopped. */
 void tasks_await_end(struct deploy *deploy, const char *service);
 
@@ -65,6 +68,18 @@ json_t *databases_remove(struct deploy *deploy, bool with_named);
 
 /* Return a described instance's first StatusInfo of this type, or NULL. */
 json_t *database_info(const json_t *described, const char *type);
+
+/* ---- kept_volumes.c: the volumes for images' VOLUME paths */
+
+/* Add those that the services had before to the plan. */
+void kept_volumes_recall(struct deploy *deploy);
+
+/* If a task of this definition waits for other ones, change the plan, and return true. */
+bool kept_volumes_discover(struct deploy *deploy, struct plan_service *service,
+                           const char *definition);
+
+/* Add all of the project's anonymous volumes to a set. */
+void kept_volumes_list(struct deploy *deploy, json_t *names);
 
 /* ---- volumes.c */
 

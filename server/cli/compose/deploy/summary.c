@@ -73,12 +73,14 @@ static void add_volume_warnings(struct project *project, const struct plan_servi
 {
     const char *reason = text_at(tasks, "0.containers.0.reason");
 
-    if (!reason || !text_starts_with(reason, IMAGE_VOLUMES_PREFIX))
+    if (!reason || json_is_true(value_at(service->model, STATELESS_KEY)) ||
+        !text_starts_with(reason, IMAGE_VOLUMES_PREFIX))
         return;
     foreach_item (item, pool_split(project, reason + strlen(IMAGE_VOLUMES_PREFIX), ',')) {
         const char *path = json_string_value(item);
 
         if (*path == '/' && !has_path(project, value_at(service->model, "volumes"), path) &&
+            !array_find(value_at(service->container, "mountPoints"), "containerPath", path) &&
             !array_find(value_at(service->container, "linuxParameters.tmpfs"), "containerPath",
                         path))
             json_array_append_new(

@@ -1,6 +1,7 @@
 /* A service's image. One that is built is a resource with the builder's `arguments`. */
 #include <unistd.h>
 
+#include "base/number.h"
 #include "base/text.h"
 #include "server/cli/compose/plan/translate.h"
 
@@ -120,17 +121,73 @@ static void plan_platform(struct compose_plan *plan, struct plan_service *servic
              is_arm ? "ARM64" : "X86_64");
 }
 
+/* ---- pull policies */
+
+enum { MINUTE_S = 60, HOUR_S = 3600, DAY_S = 24 * HOUR_S, WEEK_S = 7 * DAY_S };
+
+/* Parse a duration such as "1d12h". Return -1 if it is invalid. */
+static json_int_t parse_period(const char *text)
+{
+    enum { DIGITS_MAX = 6, TEXT_MAX = 40 };
+    static const char units[] = "wdhms";
+    static const json_int_t seconds[] = {WEEK_S, DAY_S, HOUR_S, MINUTE_S, 1};
+    json_int_t sum = 0;
+
+    do {
+        const size_t digits = strspn(text, "0123456789");
+        const char *unit = text[digits] ? strchr(units, text[digits]) : NULL;
+
+        if (digits == 0 || digits > DIGITS_MAX || !unit || strlen(text) > TEXT_MAX)
+            return -1;
+        sum += (json_int_t)number_prefix(text) * seconds[unit - units];
+        text += digits + 1;
+    } while (*text);
+    return sum;
+}
+
+json_int_t plan_pull_period(const char *policy)
+{
+    static const char *const once[] = {"missing", "if_not_present", "never", "build", NULL};
+
+    if (!policy || text_in_list(policy, once))
+        return PULL_NEVER;
+    if (text_starts_with(policy, "every_"))
+        return parse_period(policy + strlen("every_"));
+    return text_equals(policy, "always")   ? 0
+           : text_equals(policy, "daily")  ? DAY_S
+           : text_equals(policy, "weekly") ? WEEK_S
+                                           : -1;
+}
+
+static void plan_pull_policy(struct compose_plan *plan, struct plan_service *service, bool is_built)
+{
+    const char *policy = take_text(plan, service->model, "pull_policy");
+
+    service->pull_policy = plan->is_legacy ? NULL : policy;
+    service->pull_period_s = plan_pull_period(service->pull_policy);
+    if (!policy)
+        return;
+    if (service->pull_period_s < 0)
+        warn(plan, service->model, "pull_policy",
+             "counts as missing, because it is not always, never, build, daily, weekly, or such as "
+             "every_12h");
+    else if (is_built && !text_equals(service->pull_policy, "build"))
+        note(plan, service->model, "pull_policy",
+             "the image is built the first time, and then with `up --build`");
+    else if (plan->is_legacy)
+        note(plan, service->model, "pull_policy",
+             "workers pull the image when a deployment starts; `up --force-recreate` starts one");
+    else if (text_equals(policy, "never"))
+        note(plan, service->model, "pull_policy", "a worker pulls the image if it lacks it");
+}
+
 void plan_image(struct compose_plan *plan, struct plan_service *service)
 {
     const struct plan_service *builder = builder_of(plan, service);
     const char *image = take_text(plan, service->model, "image");
 
     plan_platform(plan, service);
-    take_with_note(
-        plan, service->model, "pull_policy",
-        builder
-            ? "the image is built the first time, and then with `up --build`"
-            : "workers pull the image when a deployment starts; `up --force-recreate` starts one");
+    plan_pull_policy(plan, service, builder);
     if (builder) {
         service->build = add_build(plan, builder);
         json_object_set(service->container, "image",

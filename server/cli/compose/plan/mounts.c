@@ -85,8 +85,8 @@ static void add_data(struct compose_plan *plan, struct plan_service *service, co
                      json_t *volume, json_t *mount)
 {
     const char *source = text_at(mount, "source");
-    const bool stays =
-        service->database || is_on_each_worker(plan, source) || value_at(volume, "external");
+    const bool stays = service->database || service->is_daemon || is_on_each_worker(plan, source) ||
+                       value_at(volume, "external");
     json_t *owner = stays || value_at(volume, POOL_KEY) ? volume : plan->project->model;
     json_t *in_pool = take(plan, owner, POOL_KEY),
            *record = ensure_object(plan->named_volumes, name);
@@ -101,6 +101,12 @@ static void add_data(struct compose_plan *plan, struct plan_service *service, co
     }
     plan_size(plan, volume, record);
     add_shared(plan, service, name, mount);
+}
+
+void plan_data_volume(struct compose_plan *plan, struct plan_service *service, const char *name,
+                      json_t *mount)
+{
+    add_data(plan, service, name, NULL, mount);
 }
 
 static void add_host_path(struct compose_plan *plan, struct plan_service *service, const char *path,
@@ -230,6 +236,21 @@ static void plan_bind(struct compose_plan *plan, struct plan_service *service, j
 
 /* ---- volumes and tmpfs */
 
+static void plan_anonymous(struct compose_plan *plan, struct plan_service *service, json_t *mount)
+{
+    const char *target = text_at(mount, "target");
+    const char *name = plan_anonymous_volume(plan, service, target);
+
+    if (name) {
+        add_data(plan, service, name, NULL, mount);
+        return;
+    }
+    if (!service->is_job && !json_is_true(value_at(service->model, STATELESS_KEY)))
+        warn(plan, mount, NULL, "%s has no name, so its data ends with each task", target);
+    set_add(service->scratch_paths, target);
+    add_mount(service, task_volume(plan, service), mount);
+}
+
 static void plan_volume(struct compose_plan *plan, struct plan_service *service, json_t *mount)
 {
     json_t *volume = plan_definition(plan, "volumes", take_text(plan, mount, "source"));
@@ -245,10 +266,7 @@ static void plan_volume(struct compose_plan *plan, struct plan_service *service,
     if (take_flag(plan, volume, "external"))
         set_text(plan->external_volumes, name, origin_at(plan, volume, NULL));
     if (!volume) {
-        note(plan, mount, NULL, "%s has no name, so its data ends with each task",
-             text_at(mount, "target"));
-        set_add(service->scratch_paths, text_at(mount, "target"));
-        add_mount(service, task_volume(plan, service), mount);
+        plan_anonymous(plan, service, mount);
     } else if (is_plugin && json_object_size(options) == 1 && take(plan, options, "size")) {
         /* Such a plugin only creates a disk. Other options may name data that exists. */
         note(plan, volume, "driver",
@@ -384,6 +402,14 @@ static void add_anchor(struct compose_plan *plan, struct plan_service *service, 
             add_anchor(plan, other, anchor);
 }
 
+void plan_hold(struct plan_service *service)
+{
+    if (json_object_size(service->shared_volumes) > 0 && !service->is_daemon &&
+        !array_find(value_at(service->request, "tags"), "key", "cais:volumes"))
+        append_packed(service->request, "tags", "{s:s, s:s}", "key", "cais:volumes", "value",
+                      "hold");
+}
+
 void plan_anchor(struct compose_plan *plan)
 {
     const char *anchor = pool_format(plan->project, "%s_cais-anchor", plan->project->name);
@@ -397,7 +423,5 @@ void plan_anchor(struct compose_plan *plan)
         if (uses_any_path(service, written) || links_others(plan, service))
             add_anchor(plan, service, anchor);
     foreach_service (service, plan)
-        if (json_object_size(service->shared_volumes) > 0 && !service->is_daemon)
-            append_packed(service->request, "tags", "{s:s, s:s}", "key", "cais:volumes", "value",
-                          "hold");
+        plan_hold(service);
 }

@@ -313,6 +313,7 @@ void plan_build(struct compose_plan *plan, json_t *scales)
         {plan_networks, "network_mode"},
         {plan_names, NULL},
         {plan_container, NULL},
+        {plan_lasting, NULL},
         {plan_mounts, "volumes"},
         {plan_files, NULL},
         {plan_ports, "ports"},

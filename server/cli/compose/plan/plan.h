@@ -14,6 +14,8 @@
 #define POOL_KEY         "x-cais-pool"
 #define SIZE_KEY         "x-cais-size"
 #define DATABASE_KEY     "x-cais-replicated"
+#define STATELESS_KEY    "x-cais-stateless"
+#define LOST_AFTER_TAG   "cais:lost-after"
 #define POSTGRES_HOME    "/var/lib/postgresql" /* The official image has its data below this. */
 #define POSTGRES_SCRIPTS "/docker-entrypoint-initdb.d"
 #define INGRESS_NAME     "compose-ingress" /* The load balancer for all projects' Traefik rules. */
@@ -58,6 +60,10 @@ struct plan_service {
     const char *build; /* The name of its KIND_IMAGE, or NULL. */
     bool is_job;       /* It runs once, as a task. */
     bool is_daemon, writes_data;
+    bool is_server;           /* It has ports or a health check, so it is not meant to complete. */
+    const char *pull_policy;  /* May be NULL. */
+    json_int_t pull_period_s; /* As from plan_pull_period(). */
+    json_t *image_volumes;    /* The set that plan_image_volumes() has added, or NULL. */
     size_t file_bytes;
 };
 
@@ -92,6 +98,18 @@ static inline void plan_fini_scoped(struct compose_plan *plan)
 {
     free(plan->services);
 }
+
+/* After plan_build(): keep these VOLUME paths of the service's image, separated by commas, in place
+ * of those of an earlier call. */
+void plan_image_volumes(struct compose_plan *plan, struct plan_service *service, const char *paths);
+
+/* Return what the names of the project's anonymous volumes contain, and no others. */
+const char *plan_anonymous_mark(struct project *project);
+
+/* Return after how many seconds a pull policy pulls an image again, PULL_NEVER, or -1 if it is
+ * invalid. */
+#define PULL_NEVER INT64_MAX
+json_int_t plan_pull_period(const char *policy);
 
 struct plan_service *plan_find(const struct compose_plan *plan, const char *name);
 struct plan_service *plan_find_ecs(const struct compose_plan *plan, const char *ecs_name);

@@ -1,5 +1,6 @@
 /* How many tasks run, where, and how they are replaced. */
 #include "base/text.h"
+#include "proto/task/restart_rule.h"
 #include "server/cli/compose/plan/translate.h"
 
 #define WORD_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@"
@@ -31,13 +32,7 @@ static bool is_awaited(const struct compose_plan *plan, const struct plan_servic
     return false;
 }
 
-static bool looks_like_server(const struct compose_plan *plan, const struct plan_service *service)
-{
-    return value_at(service->model, "ports") || value_at(service->model, "expose") ||
-           value_at(service->model, "healthcheck.test") || is_awaited(plan, service, false);
-}
-
-static void plan_restarts(struct compose_plan *plan, struct plan_service *service)
+static void plan_legacy_restarts(struct compose_plan *plan, struct plan_service *service)
 {
     static const char *const endless[] = {"always", "unless-stopped", "any", NULL};
     json_t *model = service->model, *swarm = take_map(plan, model, "deploy.restart_policy");
@@ -46,8 +41,7 @@ static void plan_restarts(struct compose_plan *plan, struct plan_service *servic
     const bool is_never = text_equals(policy, "no") || text_equals(policy, "none");
 
     take(plan, model, "restart");
-    service->is_job |=
-        is_awaited(plan, service, true) || (is_never && !looks_like_server(plan, service));
+    service->is_job |= is_never && !service->is_server && !is_awaited(plan, service, false);
     if (policy && !is_never && !text_in_list(policy, endless) &&
         !text_starts_with(policy, "on-failure"))
         refuse(plan, model, key, "must be no, always, unless-stopped or on-failure");
@@ -65,6 +59,63 @@ static void plan_restarts(struct compose_plan *plan, struct plan_service *servic
         if (strcmp(setting.key, "condition") != 0)
             note(plan, swarm, setting.key,
                  "a service's tasks are restarted within seconds, without limit");
+}
+
+/* Return the value for RESTART_LABEL, or NULL if the file has no policy. As in Docker,
+ * deploy.restart_policy overrides `restart`. */
+static const char *take_restart_rule(struct compose_plan *plan, json_t *model)
+{
+    json_t *swarm = take(plan, model, "deploy.restart_policy");
+    const char *rule = take_text(plan, model, "restart");
+    const char *condition =
+        take_choice(plan, swarm, "condition", "none|no|on-failure|any|always|unless-stopped", NULL);
+    const json_int_t attempts = json_integer_value(take(plan, swarm, "max_attempts"));
+
+    take_with_note(plan, swarm, "delay", "restarts wait from 0.1 s up to a minute, as in Docker");
+    take_with_note(plan, swarm, "window", "has no effect, as in Docker Compose");
+    if (condition || (swarm && !rule))
+        rule = condition ? condition : "any";
+    if (text_equals(rule, "none") || text_equals(rule, "no"))
+        return "no";
+    if (text_equals(rule, "any") || text_equals(rule, "unless-stopped"))
+        rule = "always";
+    if (rule && attempts > 0)
+        rule = pool_format(plan->project, "%.*s:%lld", (int)strcspn(rule, ":"), rule, attempts);
+    if (!rule || restart_rule_parse(rule).when != RESTART_UNSET)
+        return rule;
+    if (!text_starts_with(rule, "on-failure"))
+        return refuse(plan, model, "restart", "must be no, always, unless-stopped or on-failure");
+    warn(plan, model, "restart", "has no valid count, as in on-failure:3, so there is no limit");
+    return "on-failure";
+}
+
+static void plan_restarts(struct compose_plan *plan, struct plan_service *service)
+{
+    enum { JOB_RESTARTS = 10 }; /* About 100 seconds of attempts. */
+    json_t *model = service->model;
+    const char *key =
+        value_at(model, "deploy.restart_policy") ? "deploy.restart_policy" : "restart";
+    const char *text = take_restart_rule(plan, model);
+    const struct restart_rule rule = restart_rule_parse(text);
+
+    if (service->is_job && rule.when > RESTART_NEVER) {
+        const uint32_t count = rule.max_restarts ? rule.max_restarts : JOB_RESTARTS;
+
+        text = pool_format(plan->project, "on-failure:%u", count);
+        if (rule.when == RESTART_ALWAYS || !rule.max_restarts)
+            note(plan, model, key, "a job is restarted only if it fails, and at most %u times",
+                 count);
+    } else if (service->is_daemon) {
+        if (text && !text_equals(text, "always"))
+            warn(plan, model, key, "a global service is restarted whenever it ends");
+        text = "always";
+    } else if (!service->is_job && !text) {
+        text = "on-failure";
+    } else if (!service->is_job && rule.when == RESTART_NEVER) {
+        append_packed(service->request, "tags", "{s:s, s:s}", "key", LOST_AFTER_TAG, "value",
+                      "never");
+    }
+    set_text(ensure_object(service->container, "dockerLabels"), RESTART_LABEL, text);
 }
 
 static void plan_dependencies(struct compose_plan *plan, struct plan_service *service)
@@ -100,8 +151,13 @@ void plan_lifecycle(struct compose_plan *plan, struct plan_service *service)
     take(plan, model, "profiles");
     take_choice(plan, model, "deploy.endpoint_mode", "vip|dnsrr", NULL);
     service->is_daemon = text_equals(mode, "global");
-    service->is_job = text_equals(mode, "replicated-job");
-    plan_restarts(plan, service);
+    service->is_job = text_equals(mode, "replicated-job") || is_awaited(plan, service, true);
+    service->is_server = value_at(model, "ports") || value_at(model, "expose") ||
+                         value_at(model, "healthcheck.test");
+    if (plan->is_legacy)
+        plan_legacy_restarts(plan, service);
+    else if (!service->database)
+        plan_restarts(plan, service);
     plan_dependencies(plan, service);
     if (service->is_daemon && (count || service->is_job))
         refuse(plan, model, "deploy.mode",

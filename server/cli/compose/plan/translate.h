@@ -64,6 +64,7 @@ plan_step plan_image;                                   /* image.c */
 plan_step plan_container;                               /* container.c */
 plan_step plan_database_keys, plan_database;            /* database.c */
 plan_step plan_files;                                   /* files.c */
+plan_step plan_lasting;                                 /* lasting.c */
 plan_step plan_mounts;                                  /* mounts.c */
 plan_step plan_networks, plan_names;                    /* networks.c */
 plan_step plan_ports;                                   /* ports.c */
@@ -71,6 +72,18 @@ plan_step plan_routes;                                  /* traefik.c */
 
 /* After plan_mounts() of all services: keep those that share data on one worker. */
 void plan_anchor(struct compose_plan *plan);
+
+/* Make the service's shared volumes hold it on their worker. */
+void plan_hold(struct plan_service *service);
+
+/* Return the name of the volume that keeps what the service writes at `target`, or NULL if that is
+ * to end with each task. */
+const char *plan_anonymous_volume(struct compose_plan *plan, const struct plan_service *service,
+                                  const char *target);
+
+/* Mount a shared volume that the file does not define. */
+void plan_data_volume(struct compose_plan *plan, struct plan_service *service, const char *name,
+                      json_t *mount);
 
 /* Let the source of a bind mount travel with the task. */
 void plan_travelling_mount(struct compose_plan *plan, struct plan_service *service, json_t *mount);

@@ -243,6 +243,7 @@ static const struct field service[] = {
     {"device_cgroup_rules", .parse = parse_text, .flags = FIELD_LIST},
     {"devices", .parse = parse_device, .fields = device, .flags = FIELD_LIST},
     {"x-cais-replicated", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
+    {"x-cais-stateless", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
     {"dns", .parse = parse_text, .flags = FIELD_LIST},
     {"dns_opt", .parse = parse_text, .flags = FIELD_LIST},
     {"dns_search", .parse = parse_text, .flags = FIELD_LIST},

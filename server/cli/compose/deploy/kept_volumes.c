@@ -1,0 +1,62 @@
+/*
+ * Gives each VOLUME of an image a volume that lasts. A worker names the paths before the program
+ * first runs (proto/task/image_volumes.h), and a label of the definition remembers them.
+ */
+#include "base/text.h"
+#include "proto/task/image_volumes.h"
+#include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/compose/deploy/steps.h"
+
+static const char *planned_paths(const struct plan_service *service)
+{
+    return json_string_value(
+        json_object_get(value_at(service->container, "dockerLabels"), KEPT_VOLUMES_LABEL));
+}
+
+void kept_volumes_recall(struct deploy *deploy)
+{
+    foreach_service (service, deploy->plan) {
+        const json_t *described =
+            planned_paths(service) ? definition_in_use(deploy, service) : NULL;
+        const char *paths;
+
+        if (planned_paths(service) && !described)
+            described = definition_newest(deploy, service);
+        paths = definition_label(described, KEPT_VOLUMES_LABEL);
+        if (paths)
+            plan_image_volumes(deploy->plan, service, paths);
+    }
+}
+
+bool kept_volumes_discover(struct deploy *deploy, struct plan_service *service,
+                           const char *definition)
+{
+    json_auto_t *listed = NULL, *described = NULL;
+
+    if (planned_paths(service))
+        listed = call_send(deploy, ECS "ListTasks", NULL,
+                           json_pack("{s:s}", "serviceName", service->ecs_name));
+    if (value_at(listed, "taskArns.0"))
+        described = call_send(deploy, ECS "DescribeTasks", NULL,
+                              json_pack("{s:O}", "tasks", value_at(listed, "taskArns")));
+    foreach_item (task, value_at(described, "tasks")) {
+        const char *reason = text_at(task, "containers.0.reason");
+
+        if (reason && text_starts_with(reason, KEPT_VOLUMES_PREFIX) &&
+            text_equals(text_at(task, "taskDefinitionArn"), definition)) {
+            plan_image_volumes(deploy->plan, service, reason + strlen(KEPT_VOLUMES_PREFIX));
+            volumes_place(deploy);
+            return true;
+        }
+    }
+    return false;
+}
+
+void kept_volumes_list(struct deploy *deploy, json_t *names)
+{
+    const char *mark = plan_anonymous_mark(deploy->project);
+
+    foreach_item (volume, volumes_list(deploy))
+        if (strstr(text_at(volume, "name"), mark))
+            set_add(names, text_at(volume, "name"));
+}
