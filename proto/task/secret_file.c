@@ -32,6 +32,34 @@ bool secret_files_are_used(const Ecs__RegisterTaskDefinitionRequest *definition)
     return secret_prefix_is_used(definition, SECRET_FILE_PREFIX "/");
 }
 
+static bool has_option(const Ecs__Secret *secret, const char *option)
+{
+    const size_t len = strlen(option);
+
+    for (const char *at = secret_is_file(secret) ? strrchr(secret->name, '?') : NULL; at;
+         at = strchr(at + 1, ','))
+        if (strncmp(at + 1, option, len) == 0 && strchr(",", at[len + 1]))
+            return true;
+    return false;
+}
+
+const char *secret_file_image(const Ecs__Secret *secret)
+{
+    return has_option(secret, "format:image") ? secret->value_from : NULL;
+}
+
+bool secret_archives_are_used(const Ecs__RegisterTaskDefinitionRequest *definition)
+{
+    for (size_t i = 0; i < definition->n_container_definitions; i++)
+        for (size_t j = 0; j < definition->container_definitions[i]->n_secrets; j++) {
+            const Ecs__Secret *secret = definition->container_definitions[i]->secrets[j];
+
+            if (has_option(secret, "format:archive") || has_option(secret, "format:image"))
+                return true;
+        }
+    return false;
+}
+
 /* ---- one entry */
 
 static bool is_valid_path(const char *path)
@@ -60,9 +88,26 @@ static bool parse_mode(const char *text, struct secret_file *file)
     return true;
 }
 
+static bool parse_format(const char *text, struct secret_file *file)
+{
+    static const char *const names[] = {[SECRET_FILE_GZIP] = "gzip",
+                                        [SECRET_FILE_TAR] = "tar",
+                                        [SECRET_FILE_ARCHIVE] = "archive",
+                                        [SECRET_FILE_IMAGE] = "image"};
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (text_equals(names[i], text)) {
+            file->format = (enum secret_file_format)i;
+            return true;
+        }
+    return false;
+}
+
 static bool parse_option(const char *key, const char *value, struct secret_file *file,
                          uint32_t *out_part)
 {
+    if (!value && text_equals(key, "seed"))
+        return file->seeds = true;
     if (!value)
         return file->writable = text_equals(key, "writable");
     if (text_equals(key, "mode"))
@@ -73,13 +118,26 @@ static bool parse_option(const char *key, const char *value, struct secret_file 
         return number_parse_u32(value, 0, INT32_MAX, &file->gid);
     if (text_equals(key, "part"))
         return number_parse_u32(value, 0, SECRET_FILES_MAX - 1, out_part);
-    file->format = text_equals(value, "tar") ? SECRET_FILE_TAR : SECRET_FILE_GZIP;
-    return text_equals(key, "format") && (text_equals(value, "tar") || text_equals(value, "gzip"));
+    return text_equals(key, "label") || (text_equals(key, "format") && parse_format(value, file));
+}
+
+/* Refuse the options that would have no effect. */
+static char *check_combination(const struct secret_file *file, const char *const *keys)
+{
+    const bool is_archive = file->format >= SECRET_FILE_ARCHIVE;
+
+    if (!is_archive && (file->seeds || text_in_list("label", keys)))
+        return mem_string("seed and label need format:archive or format:image");
+    if (is_archive && (file->has_mode || text_in_list("uid", keys) || text_in_list("gid", keys)))
+        return mem_string("format:archive and format:image have their own modes and owners");
+    if (file->format == SECRET_FILE_IMAGE && text_in_list("part", keys))
+        return mem_string("an image has no parts");
+    return file->seeds && file->writable ? mem_string("seed excludes writable") : NULL;
 }
 
 static char *parse_options(char *options, struct secret_file *file, uint32_t *out_part)
 {
-    const char *seen[7] = {0}; /* The six keys, and NULL. */
+    const char *seen[9] = {0}; /* The eight keys, and NULL. */
     size_t count = 0;
 
     for (char *value; (value = strsep(&options, ","));) {
@@ -89,17 +147,19 @@ static char *parse_options(char *options, struct secret_file *file, uint32_t *ou
             return mem_format("the option '%s' is given twice", key);
         if (!parse_option(key, value, file, out_part))
             return mem_format("the option '%s%s%s' must be one of mode:0 to mode:0777, uid:N, "
-                              "gid:N, format:gzip, format:tar, part:N and writable",
+                              "gid:N, format:gzip, format:tar, format:archive, format:image, "
+                              "part:N, label:TEXT, seed and writable",
                               key, value ? ":" : "", value ? value : "");
         seen[count++] = key;
     }
-    return NULL;
+    return check_combination(file, seen);
 }
 
 static bool have_same_options(const struct secret_file *a, const struct secret_file *b)
 {
     return a->format == b->format && a->mode == b->mode && a->has_mode == b->has_mode &&
-           a->uid == b->uid && a->gid == b->gid && a->writable == b->writable;
+           a->uid == b->uid && a->gid == b->gid && a->writable == b->writable &&
+           a->seeds == b->seeds;
 }
 
 static struct secret_file *find_or_add(struct secret_files *files, const struct secret_file *entry)
@@ -147,7 +207,7 @@ static bool collides(const struct secret_file *file, const char *other)
     const char *rest =
         other && text_starts_with(other, file->path) ? other + strlen(file->path) : NULL;
 
-    return rest && (!rest[strspn(rest, "/")] || (*rest == '/' && file->format != SECRET_FILE_TAR));
+    return rest && (!rest[strspn(rest, "/")] || (*rest == '/' && file->format < SECRET_FILE_TAR));
 }
 
 static const char *find_collision(const Ecs__ContainerDefinition *container,
@@ -167,13 +227,23 @@ static const char *find_collision(const Ecs__ContainerDefinition *container,
     return NULL;
 }
 
+static bool has_volume_at(const Ecs__ContainerDefinition *container, const char *path)
+{
+    for (size_t i = 0; i < container->n_mount_points; i++)
+        if (text_equals(container->mount_points[i]->container_path, path))
+            return true;
+    return false;
+}
+
 static char *check_files(const Ecs__ContainerDefinition *container,
                          const struct secret_files *files)
 {
     for (size_t i = 0; i < files->count; i++) {
         const struct secret_file *file = &files->items[i];
-        const char *other = find_collision(container, files, file);
+        const char *other = file->seeds ? NULL : find_collision(container, files, file);
 
+        if (file->seeds && !has_volume_at(container, file->path))
+            return mem_format("'file:%s': a seed needs a mount point at its path", file->path);
         if (other)
             return mem_format("'file:%s': it collides with the mount at %s", file->path, other);
         for (size_t part = 0; part < file->part_count; part++)

@@ -9,8 +9,11 @@
 
 #include "proto/ecs.pb-c.h"
 
-#define SECRET_FILE_PREFIX     "file:"
-#define SECRET_FILES_ATTRIBUTE "cais.files" /* Of workers that can mount them. */
+#define SECRET_FILE_PREFIX        "file:"
+#define SECRET_FILES_ATTRIBUTE    "cais.files" /* Of workers that can mount them. */
+/* Of workers that know the formats `archive` and `image`, and the options `seed` and `label`. */
+#define SECRET_ARCHIVES_ATTRIBUTE "cais.files.archives"
+#define SECRET_FILE_ENTRY         "data" /* The file or directory in those two formats. */
 
 enum {
     SECRET_FILES_MAX = 256,    /* Such entries in one container. */
@@ -18,13 +21,20 @@ enum {
     SECRET_FILES_MAX_INODES = 20000,
 };
 
-enum secret_file_format { SECRET_FILE_PLAIN, SECRET_FILE_GZIP, SECRET_FILE_TAR };
+enum secret_file_format {
+    SECRET_FILE_PLAIN,
+    SECRET_FILE_GZIP,
+    SECRET_FILE_TAR,
+    SECRET_FILE_ARCHIVE, /* A tar file whose SECRET_FILE_ENTRY keeps its owners, modes and times. */
+    SECRET_FILE_IMAGE,   /* The same in an image, which valueFrom names in place of a secret. */
+};
 
 struct secret_file {
     char *path;
     enum secret_file_format format;
     uint32_t mode, uid, gid;
     bool has_mode, writable;
+    bool seeds; /* It is not mounted, but fills the volume at its path when that is created. */
     const char **parts; /* The valueFrom of each part, in order. Borrowed from the definition. */
     size_t part_count;
 };
@@ -37,6 +47,9 @@ struct secret_files {
 /* Only a name of the form file:/PATH is a file. Any other sets a variable, as in ECS. */
 bool secret_is_file(const Ecs__Secret *secret);
 bool secret_files_are_used(const Ecs__RegisterTaskDefinitionRequest *definition);
+bool secret_archives_are_used(const Ecs__RegisterTaskDefinitionRequest *definition);
+/* Return the image that the entry names in place of a secret, or NULL. */
+const char *secret_file_image(const Ecs__Secret *secret);
 /* Return whether the name of any container's secret starts with `prefix`. */
 bool secret_prefix_is_used(const Ecs__RegisterTaskDefinitionRequest *definition,
                            const char *prefix);

@@ -129,10 +129,13 @@ bool task_definition_uses_secrets(const Ecs__RegisterTaskDefinitionRequest *spec
 bool task_definition_uses_registries(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
-        const char *image = spec->container_definitions[i]->image;
+        const Ecs__ContainerDefinition *container = spec->container_definitions[i];
 
-        if (image && strchr(image, '/'))
+        if (container->image && strchr(container->image, '/'))
             return true;
+        for (size_t j = 0; j < container->n_secrets; j++)
+            if (secret_file_image(container->secrets[j]))
+                return true;
     }
     return false;
 }
@@ -158,6 +161,7 @@ static const struct rule rules[] = {
      task_definition_uses_secrets},
     {{"ecs.capability.env-files.s3", NULL, NULL, false}, task_definition_uses_files},
     {{SECRET_FILES_ATTRIBUTE, NULL, NULL, true}, secret_files_are_used},
+    {{SECRET_ARCHIVES_ATTRIBUTE, NULL, NULL, true}, secret_archives_are_used},
     {{EBS_ATTRIBUTE, NULL, NULL, true}, needs_disk},
     {{VOLUME_SIZE_ATTRIBUTE, NULL, NULL, true}, needs_size_limits},
 };

@@ -9,7 +9,7 @@
 
 #include "proto/ecs.pb-c.h"
 
-enum { TASK_REQUIREMENTS_MAX = 12 };
+enum { TASK_REQUIREMENTS_MAX = 16 };
 
 struct task_requirement {
     const char *name;

@@ -109,6 +109,7 @@ static void add_machine(struct worker_options *out)
         add_built_in(out, FIRELENS_FLUENTBIT_ATTRIBUTE, NULL);
         add_built_in(out, FIRELENS_FLUENTD_ATTRIBUTE, NULL);
         add_built_in(out, SECRET_FILES_ATTRIBUTE, NULL);
+        add_built_in(out, SECRET_ARCHIVES_ATTRIBUTE, NULL);
         add_built_in(out, CHANNEL_ATTRIBUTE, NULL);
     }
     if (out->oci && connect_is_offered())

@@ -98,13 +98,26 @@ def test_a_missing_secret_and_a_failed_job(terminal, write):
     assert "sesame" in terminal.follow("failed: %s. `cais logs --both")
 
 
-def test_a_volume_that_files_would_hide_is_removed(terminal, write):
+def test_a_later_local_file_is_copied(terminal, write):
     write({"web": {"volumes": ["./data:/data"]}})
     terminal.cais("compose up", succeeds=True)
     (terminal.cwd / "data").mkdir()
+    (terminal.cwd / "data/my notes").write_text("later")
+    terminal.cais("compose up", succeeds=True)
+    terminal.follow("over, run `cais compose cp -a %s %s`.")
+    assert "later" in terminal.cais("compose cp 'web:/data/my notes' -", succeeds=True)
+    terminal.cais("compose down --volumes", succeeds=True)
+
+
+def test_a_volume_that_files_would_hide_is_removed(lab, terminal, write):
+    write({"web": {"volumes": ["./data:/data"]}})
+    terminal.cais("compose up", succeeds=True)
+    for arn in lab.client().list_task_definitions()["taskDefinitionArns"]:  # As version 0.3.0 leaves it.
+        lab.client().untag_resource(resourceArn=arn, tagKeys=["compose:rules"])
+    (terminal.cwd / "data").mkdir()
     (terminal.cwd / "data/notes").write_text("notes")
-    terminal.cais("compose down", succeeds=True)
     terminal.cais("compose up")
+    terminal.run(f"cais compose down --dir {terminal.directory}")
     wait_until("it is removed", lambda: [terminal.follow("it with `cais volumes remove %s", succeeds=None)] and
                "shop" not in terminal.run(f"cais volumes list --dir {terminal.directory}"))
     terminal.cais("compose up", succeeds=True)

@@ -49,7 +49,6 @@ REFUSED = [
     ("volumes: [/var/run/docker.sock:/s]", "Docker's API"),
     ("volumes: [undefined:/d]", "must be defined"),
     ("volumes: [./large:/d]", "too large"),
-    ("volumes: [./new:/a, ./new/b:/b]", "separate volumes"),
     ("volumes: ['/mnt:/d:rshared']", "propagation"),
     ("networks: {default: {ipv4_address: 10.0.0.2}}\n    command: ping 10.0.0.2", "use the service's name"),
     ("networks: {default: {mac_address: x}}", "mac_address: Cais has no"),
@@ -73,7 +72,8 @@ REFUSED = [
 
 
 def test_a_refusal_names_the_line_and_creates_nothing(lab, project):
-    (project.path / "large").write_bytes(os.urandom(2 << 20))
+    (project.path / "large").touch()
+    os.truncate(project.path / "large", 2 << 30)
     with socket.create_server((project.host, project.variables["PORT"])):
         for line, reason in REFUSED:
             (project.path / "compose.yaml").write_text(f"services:\n  good: {{image: $IMAGE}}\n  bad:\n    image: $IMAGE\n    {line}\n")
@@ -127,9 +127,6 @@ def test_services_that_share_data_share_a_worker(lab, project, tmp_path):
     project.shell("b", "echo 2 >/2/x")
     assert project.shell("both", "cat /1/x /2/x") == "1\n2"
     assert project.tasks("host")[0].zone == project.tasks("reader")[0].zone
-    (project.path / "two").mkdir()
-    (project.path / "two/notes").touch()
-    assert "would hide the data" in project.fails()
     project.run("down", "--volumes")
     assert compose.volumes(lab) == []
 

@@ -143,6 +143,8 @@ def test_secrets_stay_off_the_disk_outlive_the_agent_and_go_with_the_task(files,
     ("tar", lambda: tar_of(("up", tarfile.SYMTYPE, ".."), ("up/out", tarfile.REGTYPE, "")), 'entry "up/out"'),
     ("tar", lambda: tar_of(("hard", tarfile.LNKTYPE, "../../../spec")), 'entry "hard"'),
     ("tar", lambda: tar_of(("device", tarfile.CHRTYPE, "")), "must be a file, a directory or a link"),
+    ("archive", lambda: layer({"other": ""}), "a file or directory named data"),
+    ("archive", lambda: tar_of(("data", tarfile.SYMTYPE, "other"), ("other", tarfile.REGTYPE, "")), "a file or directory named data"),
 ])
 def test_bad_content_stops_the_start(files, option, value, reason):
     task = files.wait(files.start(files.register("true", {f"file:/x?format:{option}": value()})))
@@ -165,6 +167,8 @@ def test_a_value_that_is_missing_forbidden_or_too_large_stops_the_start(files, l
     *((f"/x?{option}", f"option '{option}'") for option in ("mode:8", "mode:4755", "mode:", "uid:-1", "format:zip", "writable:1", "ro", "a:tar")),
     ("/x?uid:1,uid:2", "twice"), ("/x /x", "same path"), ("/x?part:1", "part:0 is missing"), ("/x /x?part:1,uid:1", "same options"),
     ("/x /x/y", "collides"), ("/data?format:tar", "collides"),
+    ("/x?seed", "need format:archive"), ("/x?format:archive,seed", "needs a mount point"), ("/x?format:archive,uid:0", "their own modes"),
+    ("/x?format:image,part:0", "no parts"), ("/x?format:image,seed,writable", "excludes"),
 ])
 def test_a_bad_name_is_refused(files, names, reason):
     with pytest.raises(botocore.exceptions.ClientError, match=reason):

@@ -10,6 +10,7 @@
 #include "proto/codec/message.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/secret.h"
+#include "proto/task/secret_file.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/ecs/access_internal.h"
 #include "server/api/ecs/api.h"
@@ -92,7 +93,7 @@ static int need_secrets(struct access *access, Ecs__Secret *const *secrets, size
     int r = 0;
 
     for (size_t i = 0; i < count && r == 0; i++)
-        if (secrets[i]->value_from)
+        if (secrets[i]->value_from && !secret_file_image(secrets[i]))
             r = access_value(access, secrets[i]->value_from);
     if (registry && registry->credentials_parameter && r == 0)
         r = access_value(access, registry->credentials_parameter);

@@ -9,6 +9,7 @@
 #include "proto/limits/secrets.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/secret.h"
+#include "proto/task/secret_file.h"
 #include "proto/task/task_requires.h"
 #include "server/api/ecs/api.h"
 #include "server/api/hooks.h"
@@ -113,7 +114,8 @@ static int add_all(const struct requester *requester,
         const Ecs__LogConfiguration *logging = firelens_logging(container);
 
         for (size_t j = 0; j < container->n_secrets && r == 0; j++)
-            r = add_secret(requester, container->secrets[j]->value_from, response);
+            if (!secret_file_image(container->secrets[j]))
+                r = add_secret(requester, container->secrets[j]->value_from, response);
         for (size_t j = 0; logging && j < logging->n_secret_options && r == 0; j++)
             r = add_secret(requester, logging->secret_options[j]->value_from, response);
         if (registry && r == 0)

@@ -11,11 +11,14 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "server/worker/files/file_image.h"
 #include "server/worker/files/unpack.h"
+#include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/host_volumes.h"
 #include "storage/files/file.h"
 
-#define STORED_PATH "private/%s.%zu.file"
+#define STORED_PATH   "private/%s.%zu.file"
+#define UNPACKED_PATH SECRET_MOUNTS_DIR "/%s.%zu"
 
 /* Takes ownership of `problem`, which may be NULL. */
 static char *name_file(const struct secret_file *file, char *problem)
@@ -28,8 +31,10 @@ static char *name_file(const struct secret_file *file, char *problem)
 /* ---- storing */
 
 static char *store_file(const struct secret_file *file, const struct secret_sources *sources,
-                        const char *path)
+                        const char *api, const char *path)
 {
+    if (file->format == SECRET_FILE_IMAGE)
+        return file_image_store_login(file->parts[0], sources, api, path);
     for (size_t i = 0; i < file->part_count; i++) {
         scope(buffer_fini) struct buffer part = {0};
         char *problem = secret_read_bytes(sources, file->parts[i], &part);
@@ -46,7 +51,7 @@ static char *store_file(const struct secret_file *file, const struct secret_sour
 }
 
 char *secret_mounts_store(const char *task_path, const Supervise__Spec *spec,
-                          const struct secret_sources *sources)
+                          const struct secret_sources *sources, const char *api)
 {
     char *problem = NULL;
 
@@ -59,7 +64,7 @@ char *secret_mounts_store(const char *task_path, const Supervise__Spec *spec,
             scope(text_free) char *path =
                 mem_format("%s/" STORED_PATH, task_path, container->name, j);
 
-            problem = name_file(&files.items[j], store_file(&files.items[j], sources, path));
+            problem = name_file(&files.items[j], store_file(&files.items[j], sources, api, path));
         }
     }
     return problem;
@@ -93,21 +98,109 @@ static char *unpack_stored(const struct secret_file *file, const char *path, uin
     return unpack_file(file, (struct bytes){stored.base, stored.len}, first_id, target);
 }
 
+/* A link would lead the worker to the host's files. */
+static char *check_top_entry(const char *path, bool must_be_directory)
+{
+    struct stat st;
+
+    if (lstat(path, &st) == 0 &&
+        (S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && !must_be_directory)))
+        return NULL;
+    return mem_format("it must have a %s named " SECRET_FILE_ENTRY,
+                      must_be_directory ? "directory" : "file or directory");
+}
+
+/* A container's file, and where it is found once it is unpacked. */
+struct unpacked {
+    char *path;
+    int image_root; /* Keeps `path` valid if it is in an image. */
+};
+
+static void unpacked_fini_scoped(struct unpacked *unpacked)
+{
+    free(unpacked->path);
+    file_close(unpacked->image_root);
+}
+
+static char *provide_file(const char *container, const struct secret_files *files, size_t index,
+                          uint32_t first_id, struct unpacked *out)
+{
+    const struct secret_file *file = &files->items[index];
+    scope(text_free) char *stored = mem_format(STORED_PATH, container, index);
+    scope(text_free) char *top = mem_format(UNPACKED_PATH, container, index);
+    char *problem;
+
+    if (file->format == SECRET_FILE_IMAGE) {
+        problem = file_image_open(file->parts[0], stored, &out->image_root);
+        out->path = mem_format("/proc/%d/fd/%d/" SECRET_FILE_ENTRY, (int)getpid(), out->image_root);
+    } else {
+        problem = secret_mounts_prepare();
+        if (!problem)
+            problem = unpack_stored(file, stored, first_id, top);
+        out->path =
+            mem_format(file->format == SECRET_FILE_ARCHIVE ? "%s/" SECRET_FILE_ENTRY : "%s", top);
+    }
+    return problem ? problem : check_top_entry(out->path, file->seeds);
+}
+
+/* An image's files are shared by all tasks, so each container gets a copy on the disk. */
+static char *add_file_mount(const char *container, const struct secret_files *files, size_t index,
+                            uint32_t first_id, struct volumes *volumes)
+{
+    const struct secret_file *file = &files->items[index];
+    scope(unpacked_fini) struct unpacked unpacked = {.image_root = -1};
+    scope(text_free) char *copy = mem_format("volumes/%s@file.%zu", container, index);
+    char *problem = provide_file(container, files, index, first_id, &unpacked);
+
+    if (!problem && file->format == SECRET_FILE_IMAGE) {
+        mkdir("volumes", 0700);
+        problem = volumes_copy(unpacked.path, copy);
+    }
+    if (!problem)
+        volumes_replace(volumes, file->format == SECRET_FILE_IMAGE ? copy : unpacked.path,
+                        file->path, !file->writable);
+    return problem;
+}
+
 char *secret_mounts_add(const Supervise__Container *container, const struct secret_files *files,
                         uint32_t first_id, struct volumes *volumes)
 {
-    char *problem = files->count ? secret_mounts_prepare() : NULL;
+    char *problem = NULL;
 
-    for (size_t i = 0; i < files->count && !problem; i++) {
-        const struct secret_file *file = &files->items[i];
-        scope(text_free) char *path = mem_format(STORED_PATH, container->name, i);
-        scope(text_free) char *target = mem_format(SECRET_MOUNTS_DIR "/%s.%zu", container->name, i);
-
-        problem = name_file(file, unpack_stored(file, path, first_id, target));
-        if (!problem)
-            volumes_replace(volumes, target, file->path, !file->writable);
-    }
+    for (size_t i = 0; i < files->count && !problem; i++)
+        if (!files->items[i].seeds)
+            problem = name_file(&files->items[i],
+                                add_file_mount(container->name, files, i, first_id, volumes));
     return problem;
+}
+
+/* Files in volumes have the container's ids, not the host's. */
+static char *copy_seed(const char *container, const struct secret_files *files, size_t index,
+                       const char *volume)
+{
+    scope(unpacked_fini) struct unpacked unpacked = {.image_root = -1};
+    scope(text_free) char *top = mem_format(UNPACKED_PATH, container, index);
+    char *problem = provide_file(container, files, index, 0, &unpacked);
+
+    if (!problem)
+        problem = volumes_copy(unpacked.path, volume);
+    (void)tree_remove(top);
+    return problem;
+}
+
+bool secret_mounts_seed(const Supervise__Container *container, const char *path, const char *volume,
+                        char **out_problem)
+{
+    scope(secret_files_fini) struct secret_files files = {0};
+
+    free(secret_files_parse(container->definition, &files));
+    for (size_t i = 0; i < files.count; i++)
+        if (files.items[i].seeds && text_equals(files.items[i].path, path)) {
+            *out_problem =
+                name_file(&files.items[i], copy_seed(container->name, &files, i, volume));
+            return true;
+        }
+    return false;
 }
 
 bool secret_mounts_contain(const char *task_path, const char *source)
@@ -164,6 +257,14 @@ static bool is_directory_source(const Supervise__Spec *spec, const char *source)
     return fd < 0 || fstat(fd, &st) < 0 || S_ISDIR(st.st_mode);
 }
 
+/* Return whether the worker made this directory, so that it is no path of the host. */
+static bool is_workers_own(const char *source)
+{
+    scope(text_free) char *dir = realpath("../..", NULL);
+
+    return dir && text_starts_with(source, dir) && source[strlen(dir)] == '/';
+}
+
 /* `source` is NULL for a tmpfs. */
 static void create_mount_point(const Supervise__Spec *spec, const struct volumes *volumes,
                                const char *source, const char *destination)
@@ -171,7 +272,8 @@ static void create_mount_point(const Supervise__Spec *spec, const struct volumes
     const struct oci_mount *parent =
         oci_mount_above(volumes->mounts, volumes->mount_count, destination);
 
-    if (parent && secret_mounts_contain(".", parent->source))
+    if (parent && (secret_mounts_contain(".", parent->source) ||
+                   (parent->read_only && is_workers_own(parent->source))))
         create_below(parent->source, destination + strlen(parent->destination),
                      !source || is_directory_source(spec, source));
 }

@@ -3,6 +3,7 @@
  *
  *   tasks/ID/private/CONTAINER.N.file     the stored bytes, from the agent (private_files.h)
  *   tasks/ID/volumes/@files/CONTAINER.N   what `cais task up` unpacks from them
+ *   tasks/ID/volumes/CONTAINER@file.N     instead, a copy from an image (file_image.h)
  *
  * Each task has its own tmpfs at @files, which limits the size and, unlike /run, allows programs.
  * Kernels before 6.3 cannot id-map a tmpfs, so the files there have the host's ids.
@@ -18,9 +19,9 @@
 
 #define SECRET_MOUNTS_DIR "volumes/@files"
 
-/* Write the stored bytes of all files of a task. */
+/* Write the stored bytes of all files of a task. `api` is as for secret_image_login(). */
 char *secret_mounts_store(const char *task_path, const Supervise__Spec *spec,
-                          const struct secret_sources *sources);
+                          const struct secret_sources *sources, const char *api);
 
 /* Mount the task's tmpfs, unless that was done already. */
 char *secret_mounts_prepare(void);
@@ -30,8 +31,13 @@ char *secret_mounts_prepare(void);
 char *secret_mounts_add(const Supervise__Container *container, const struct secret_files *files,
                         uint32_t first_id, struct volumes *volumes);
 
-/* Create the mount points that lie in unpacked directories. The OCI runtime cannot, if those are
- * read-only. */
+/* If the container has a seed for the mount point `path`, copy it into the directory `volume`, set
+ * *out_problem, and return true. */
+bool secret_mounts_seed(const Supervise__Container *container, const char *path, const char *volume,
+                        char **out_problem);
+
+/* Create the mount points that lie in unpacked directories, or in the worker's read-only volumes.
+ * The OCI runtime cannot, if those are read-only. */
 void secret_mounts_nest(const Supervise__Spec *spec, const Supervise__Container *container,
                         const struct volumes *volumes);
 

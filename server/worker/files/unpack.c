@@ -32,6 +32,7 @@ enum {
 struct owner {
     uid_t uid;
     gid_t gid;
+    bool is_offset; /* These are added to the ids in the archive. */
 };
 
 static char *describe_error(int error)
@@ -111,16 +112,30 @@ static char *set_owner(const char *name, struct owner owner)
     return NULL;
 }
 
+static char *shift_owner(struct archive_entry *entry, struct owner offset)
+{
+    const la_int64_t uid = archive_entry_uid(entry), gid = archive_entry_gid(entry);
+
+    if (uid < 0 || uid >= ID_RANGE_SIZE || gid < 0 || gid >= ID_RANGE_SIZE)
+        return mem_format("its owner and group must be below %d", ID_RANGE_SIZE);
+    archive_entry_set_uid(entry, offset.uid + uid);
+    archive_entry_set_gid(entry, offset.gid + gid);
+    return NULL;
+}
+
 static char *extract_entry(struct archive *in, struct archive_entry *entry, struct archive *out,
                            struct owner owner)
 {
     const char *name = archive_entry_pathname(entry) ? archive_entry_pathname(entry) : "";
     scope(text_free) char *problem = check_entry(entry);
 
-    archive_entry_set_perm(entry, archive_entry_perm(entry) & 01777);
+    if (!owner.is_offset)
+        archive_entry_set_perm(entry, archive_entry_perm(entry) & 01777);
+    else if (!problem)
+        problem = shift_owner(entry, owner);
     if (!problem && archive_read_extract2(in, entry, out) != ARCHIVE_OK)
         problem = describe_archive_error(in);
-    if (!problem)
+    if (!problem && !owner.is_offset)
         problem = set_owner(name, owner);
     return problem ? mem_format("entry \"%.100s\": %s", name, problem) : NULL;
 }
@@ -137,7 +152,8 @@ static char *extract_all(struct bytes tar, struct owner owner)
     archive_read_support_format_tar(in);
     archive_write_disk_set_options(
         out, ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_SECURE_SYMLINKS |
-                 ARCHIVE_EXTRACT_SECURE_NODOTDOT | ARCHIVE_EXTRACT_SECURE_NOABSOLUTEPATHS);
+                 ARCHIVE_EXTRACT_SECURE_NODOTDOT | ARCHIVE_EXTRACT_SECURE_NOABSOLUTEPATHS |
+                 (owner.is_offset ? ARCHIVE_EXTRACT_OWNER : 0));
     r = archive_read_open_memory(in, tar.base, tar.len);
     while (!problem && r != ARCHIVE_EOF) {
         if (r != ARCHIVE_FATAL)
@@ -204,8 +220,9 @@ static char *create_file(struct bytes content, const char *target)
 char *unpack_file(const struct secret_file *file, struct bytes stored, uint32_t first_id,
                   const char *target)
 {
-    const struct owner owner = {first_id + file->uid, first_id + file->gid};
-    bool is_tar = file->format == SECRET_FILE_TAR;
+    const struct owner owner = {first_id + file->uid, first_id + file->gid,
+                                file->format == SECRET_FILE_ARCHIVE};
+    bool is_tar = file->format == SECRET_FILE_TAR || file->format == SECRET_FILE_ARCHIVE;
     scope(buffer_fini) struct buffer inflated = {0};
     struct bytes content = stored;
     char *problem = NULL;

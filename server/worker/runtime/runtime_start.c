@@ -170,7 +170,8 @@ static int create_dir(const struct process_runtime *process, const struct spec_s
         return 0;
     r = private_files_create(task->path);
     if (r == 0)
-        *out_problem = secret_mounts_store(task->path, task->spec, &spec_source->secrets);
+        *out_problem =
+            secret_mounts_store(task->path, task->spec, &spec_source->secrets, spec_source->api);
     return err_up(r);
 }
 

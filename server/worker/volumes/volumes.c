@@ -18,6 +18,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/volume.h"
 #include "server/system/program.h"
+#include "server/worker/files/secret_mounts.h"
 #include "server/worker/images/image_view.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/root.h"
@@ -51,10 +52,9 @@ static void make_path(const char *path)
     mkdir(part, 0755);
 }
 
-static char *copy(const char *from, const char *to)
+char *volumes_copy(const char *from, const char *to)
 {
-    scope(text_free) char *all = mem_format("%s/.", from);
-    const char *const argv[] = {"cp", "-a", "--reflink=auto", all, to, NULL};
+    const char *const argv[] = {"cp", "-aT", "--reflink=auto", from, to, NULL};
     const struct program program = {.argv = argv, .timeout_ms = COPY_TIMEOUT_MS};
     char *problem = NULL;
 
@@ -63,14 +63,14 @@ static char *copy(const char *from, const char *to)
 }
 
 /* Copy the image's files, owner and mode at this path into the volume. */
-static char *copy_from_image(const Supervise__Container *container, const char *path,
-                             const char *volume)
+static char *copy_image_files(const Supervise__Container *container, const char *path,
+                              const char *volume)
 {
     scope(file_close) int files = image_view_open(container->image);
     scope(text_free) char *root = mem_format("/proc/self/fd/%d", files);
     scope(file_close) int image_dir =
         files < 0 ? files : root_open(root, path, O_PATH | O_DIRECTORY);
-    scope(text_free) char *from = mem_format("/proc/%d/fd/%d", (int)getpid(), image_dir);
+    scope(text_free) char *from = mem_format("/proc/%d/fd/%d/.", (int)getpid(), image_dir);
     struct stat st;
 
     if (image_dir == -ENOENT || image_dir == -ENOTDIR)
@@ -80,7 +80,18 @@ static char *copy_from_image(const Supervise__Container *container, const char *
     if (fstat(image_dir, &st) < 0 || chown(volume, st.st_uid, st.st_gid) < 0 ||
         chmod(volume, st.st_mode & 07777) < 0)
         return mem_format("volume %s: %s", volume, strerror(errno));
-    return copy(from, volume);
+    return volumes_copy(from, volume);
+}
+
+/* Fill a new volume from its seed, or else from the image. */
+static char *copy_from_image(const Supervise__Container *container, const char *path,
+                             const char *volume)
+{
+    char *problem;
+
+    return secret_mounts_seed(container, path, volume, &problem)
+               ? problem
+               : copy_image_files(container, path, volume);
 }
 
 /* A plain process has no image, and its user owns the directory. */

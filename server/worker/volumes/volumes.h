@@ -13,7 +13,7 @@
  *   VOLUME of an image          tasks/ID/volumes/CONTAINER@N, removed with the task
  *
  * As in Docker, a volume that is created for a container starts with the files and owner that the
- * image has at that path.
+ * image has at that path, unless it has a seed (secret_mounts.h).
  */
 #pragma once
 
@@ -43,6 +43,10 @@ void volumes_add(struct volumes *volumes, const char *path, const char *destinat
 void volumes_replace(struct volumes *volumes, const char *path, const char *destination,
                      bool read_only);
 void volumes_fini(struct volumes *volumes);
+
+/* Copy a file, or a directory's contents, with all metadata. `to` may exist. Return NULL, or an
+ * error message that the caller frees. */
+char *volumes_copy(const char *from, const char *to);
 
 /* Return the name of the volume's directory, like volume_stored_name(), which cannot use a spec's
  * definition because that has no containers. The caller frees the result. */

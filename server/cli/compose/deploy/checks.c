@@ -6,6 +6,7 @@
 #include "proto/efs/efs_volume.h"
 #include "proto/task/task_network.h"
 #include "proto/task/volume.h"
+#include "server/cli/compose/deploy/copies.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/links.h"
 #include "server/cli/compose/deploy/resources.h"
@@ -86,8 +87,9 @@ static void check_data(struct deploy *deploy)
         if (array_find(volumes, "name", volume.key))
             project_error(project, json_string_value(volume.value),
                           "this path now has files, which would hide the data in the volume %s: "
-                          "move them away, or remove it with `cais volumes remove %s`",
-                          volume.key, volume.key);
+                          "move them away, or remove it with `cais volumes remove %s`%s",
+                          volume.key, volume.key,
+                          deploy->plan->is_legacy ? ". With --upgrade, both can stay" : "");
     check_sizes(deploy, volumes);
     foreach_member (secret, deploy->plan->external_secrets)
         if (!call_unless(deploy, "*NotFoundException", SECRETS "DescribeSecret", "{s:s}",
@@ -206,6 +208,7 @@ void deploy_check(struct deploy *deploy)
 {
     check_workers(deploy);
     check_data(deploy);
+    copies_check(deploy);
     check_pool(deploy);
     check_ports(deploy);
     images_check(deploy);

@@ -5,6 +5,7 @@
 #include "base/hex.h"
 #include "base/text.h"
 #include "proto/task/docker_label.h"
+#include "server/cli/compose/deploy/copies.h"
 #include "server/cli/compose/deploy/pins.h"
 #include "server/system/random_bytes.h"
 
@@ -55,23 +56,29 @@ static const char *ensure_salt(struct deploy *deploy, json_t *existing)
                    "SecretString");
 }
 
-void secrets_apply(struct deploy *deploy)
+const char *secret_ensure(struct deploy *deploy, json_t *content)
 {
     struct project *project = deploy->project;
-    json_t *planned = deploy->plan->resources[KIND_SECRET], *existing;
-    const char *salt;
+    const char *digest =
+        pool_digest(project, pool_pack(project, "[s?, O]", deploy->salt, content), DIGEST_DIGITS);
 
-    if (json_object_size(planned) == 0)
+    return ensure_secret(deploy, deploy->secrets, secret_name(project, digest), content);
+}
+
+void secrets_apply(struct deploy *deploy)
+{
+    json_t *planned = deploy->plan->resources[KIND_SECRET];
+    size_t count = json_object_size(planned);
+
+    foreach_service (service, deploy->plan)
+        count += json_array_size(service->copies);
+    if (count == 0)
         return;
-    existing = list_secrets(deploy);
-    salt = ensure_salt(deploy, existing);
-    foreach_member (secret, planned) {
-        const char *digest =
-            pool_digest(project, pool_pack(project, "[s?, O]", salt, secret.value), DIGEST_DIGITS);
-
-        set_text(deploy->ids, plan_key(project, KIND_SECRET, secret.key),
-                 ensure_secret(deploy, existing, secret_name(project, digest), secret.value));
-    }
+    deploy->secrets = list_secrets(deploy);
+    deploy->salt = ensure_salt(deploy, deploy->secrets);
+    foreach_member (secret, planned)
+        set_text(deploy->ids, plan_key(deploy->project, KIND_SECRET, secret.key),
+                 secret_ensure(deploy, secret.value));
 }
 
 static void prune_secrets(struct deploy *deploy, const json_t *used)
@@ -131,6 +138,13 @@ json_t *definition_in_use(struct deploy *deploy, const struct plan_service *serv
     json_t *described = arn ? describe(deploy, arn) : NULL;
 
     return is_own(deploy, described) ? described : NULL;
+}
+
+json_t *definition_current(struct deploy *deploy, const struct plan_service *service)
+{
+    json_t *described = definition_in_use(deploy, service);
+
+    return described ? described : definition_find(deploy, service->ecs_name);
 }
 
 static json_t *list_families(struct deploy *deploy)
@@ -207,6 +221,8 @@ static json_t *ensure(struct deploy *deploy, const struct plan_service *service,
            *tags = plan_tags(project, true);
     const char *digest;
 
+    if (json_array_size(service->copies) > 0)
+        copies_attach(deploy, service, definition_current(deploy, service), request);
     if (service->build)
         json_array_append_new(tags,
                               json_pack("{s:s, s:s}", "key", BUILD_TAG, "value", service->build));
@@ -246,7 +262,9 @@ static void add_uses(struct project *project, const json_t *described, json_t *u
             const char *from = text_at(secret, "valueFrom"),
                        *name = from ? strstr(from, "compose/") : NULL;
 
-            if (name)
+            if (from && strstr(from, "@sha256:")) /* A copy that is stored as an image. */
+                set_add(used, from);
+            else if (name)
                 set_add(used,
                         pool_format(project, "%.*s", (int)(strchrnul(name, ':') - from), from));
         }

@@ -13,6 +13,9 @@
  */
 json_t *definition_find(struct deploy *deploy, const char *name);
 
+/* Like definition_find(), for the revision that the service runs, or else its newest. */
+json_t *definition_current(struct deploy *deploy, const struct plan_service *service);
+
 /* Like definition_find(), for the planned revision, which is registered if it is new. */
 json_t *definition_ensure(struct deploy *deploy, const struct plan_service *service);
 
@@ -32,6 +35,9 @@ const char *definition_label(const json_t *described, const char *key);
 void definition_delete(struct deploy *deploy, const char *arn);
 
 void secrets_apply(struct deploy *deploy);
+
+/* After secrets_apply(): return the ARN of a secret with this SecretString or SecretBinary. */
+const char *secret_ensure(struct deploy *deploy, json_t *content);
 
 /* Remove old revisions, keeping a few for rollbacks, and what only they named. With `keeps_pins`,
  * the last one of a service that is gone stays, inactive. */

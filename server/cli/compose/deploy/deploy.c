@@ -18,6 +18,7 @@ void deploy_init(struct deploy *deploy, struct compose_plan *plan, struct contac
                               .plan = plan,
                               .options = *options,
                               .ids = pool_pack(project, "{}"),
+                              .surveys = pool_pack(project, "{}"),
                               .changes = pool_pack(project, "[]"),
                               .conditions = pool_pack(project, "[]")};
     services_list(deploy);

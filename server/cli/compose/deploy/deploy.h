@@ -27,6 +27,9 @@ struct deploy {
     json_t *found[KIND_COUNT];  /* Name -> record (resources.h). */
     json_t *listed[KIND_COUNT]; /* The same, before this run changed anything. */
     json_t *ids;                /* For plan_resolve(). */
+    json_t *secrets;            /* The project's secrets, as listed by secrets_apply(). */
+    const char *salt;           /* Of their names. */
+    json_t *surveys;            /* Path -> what copies.c has read there. */
     json_t *changes;            /* What was changed, for the user. */
     json_t *conditions;         /* The last result of services_read(). */
     json_t *definitions; /* ARN -> description, of those that were read; see definitions.c. */

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "server/cli/compose/plan/pack.h"
 #include "server/cli/compose/plan/translate.h"
+#include "server/cli/compose/read/scalars.h"
 #include "server/cli/compose/read/variables.h"
 #include "storage/files/file.h"
 
@@ -71,6 +72,22 @@ static void add_file(struct compose_plan *plan, struct plan_service *service,
     }
 }
 
+json_t *plan_copy(struct compose_plan *plan, struct plan_service *service, json_t *mount,
+                  const char *option)
+{
+    struct project *project = plan->project;
+    const char *target = text_at(mount, "target"),
+               *prefix = pool_format(project, SECRET_FILE_PREFIX "%s?%s", target, option);
+    json_t *copy = pool_pack(project, "{s:s, s:s, s:s*, s:s}", "path",
+                             path_clean(project, text_at(mount, "source")), "target", target,
+                             "origin", origin_at(plan, mount, NULL), "prefix", prefix);
+
+    append_packed(service->container, "secrets", "{s:s+, s:s}", "name", prefix, "format:archive",
+                  "valueFrom", COPY_PLACEHOLDER);
+    json_array_append(service->copies, copy);
+    return copy;
+}
+
 void plan_travelling_mount(struct compose_plan *plan, struct plan_service *service, json_t *mount)
 {
     struct travelling file = {
@@ -89,13 +106,16 @@ void plan_travelling_mount(struct compose_plan *plan, struct plan_service *servi
                     status.st_uid < UINT16_MAX ? status.st_uid : 0,
                     status.st_gid < UINT16_MAX ? status.st_gid : 0, is_writable ? ",writable" : "");
     if (is_writable) {
-        note(plan, mount, NULL,
+        warn(plan, mount, NULL,
              "each task gets a copy at %s, and loses what it writes there; add :ro if it writes "
              "nothing",
              file.target);
         set_add(service->scratch_paths, file.target);
     }
-    add_file(plan, service, &file);
+    if (plan->is_legacy || service->database)
+        add_file(plan, service, &file);
+    else
+        plan_copy(plan, service, mount, is_writable ? "writable," : "");
 }
 
 static const char *take_options(struct compose_plan *plan, json_t *reference)

@@ -4,6 +4,9 @@
  * A shared volume holds its services on one worker. Where that is not enough, as for host paths,
  * the services also mount the project's *anchor*, an empty shared volume.
  */
+#include <errno.h>
+#include <sys/stat.h>
+
 #include "base/text.h"
 #include "proto/task/volume.h"
 #include "server/cli/compose/plan/translate.h"
@@ -135,11 +138,6 @@ static void add_tmpfs(struct compose_plan *plan, struct plan_service *service, j
 
 /* ---- bind mounts */
 
-static bool is_within(const char *path, const char *dir)
-{
-    return text_starts_with(path, dir) && strchr("/", path[strlen(dir)]);
-}
-
 /* Return whether the path is missing, or is a directory with at most placeholders for git. */
 static bool has_no_content(const char *path)
 {
@@ -158,7 +156,7 @@ static const char *volume_for_path(struct project *project, const char *path)
 {
     const char *dir = project->dir, *up = "";
 
-    while (*dir && !is_within(path, dir)) {
+    while (*dir && !path_is_within(path, dir)) {
         dir = pool_format(project, "%.*s", (int)(strrchr(dir, '/') - dir), dir);
         up = pool_format(project, "%s/..", up);
     }
@@ -171,7 +169,8 @@ static const char *volume_for_path(struct project *project, const char *path)
 static void check_overlap(struct compose_plan *plan, const char *path, json_t *mount)
 {
     foreach_member (other, plan->project->local)
-        if (strcmp(other.key, path) != 0 && is_within(other.key, path) && has_no_content(other.key))
+        if (strcmp(other.key, path) != 0 && path_is_within(other.key, path) &&
+            has_no_content(other.key))
             refuse(plan, mount, NULL, "%s and %s would be separate volumes: mount only one of them",
                    path, other.key);
 }
@@ -182,9 +181,17 @@ static bool is_written(const struct compose_plan *plan, const char *path)
     foreach_service (service, plan)
         foreach_item (mount, value_at(service->model, "volumes"))
             if (text_at(mount, "source") && !value_at(mount, "read_only") &&
-                is_within(text_at(mount, "source"), path))
+                path_is_within(text_at(mount, "source"), path))
                 return true;
     return false;
+}
+
+static void add_empty_directory(struct compose_plan *plan, struct plan_service *service,
+                                const char *path, json_t *mount)
+{
+    note(plan, mount, NULL, "%s is missing or empty, so an empty directory is mounted", path);
+    add_tmpfs(plan, service, mount, text_at(mount, "target"), pool_pack(plan->project, "i", 1),
+              pool_pack(plan->project, "[s]", "ro"));
 }
 
 /* Docker would create a directory, which usually is for data. */
@@ -194,9 +201,7 @@ static void plan_empty_bind(struct compose_plan *plan, struct plan_service *serv
     const char *volume = volume_for_path(plan->project, path);
 
     if (value_at(mount, "read_only") && !is_written(plan, path)) {
-        note(plan, mount, NULL, "%s is missing or empty, so an empty directory is mounted", path);
-        add_tmpfs(plan, service, mount, text_at(mount, "target"), pool_pack(plan->project, "i", 1),
-                  pool_pack(plan->project, "[s]", "ro"));
+        add_empty_directory(plan, service, path, mount);
         return;
     }
     note(plan, mount, NULL,
@@ -207,12 +212,132 @@ static void plan_empty_bind(struct compose_plan *plan, struct plan_service *serv
     add_data(plan, service, volume, NULL, mount);
 }
 
-static void plan_bind(struct compose_plan *plan, struct plan_service *service, json_t *mount)
+/* As in version 0.3.0, decide by what the directory holds. A DB instance does so too, since it
+ * mounts files only while it is created. */
+static void plan_bind_by_content(struct compose_plan *plan, struct plan_service *service,
+                                 const char *path, json_t *mount)
+{
+    const char *volume = volume_for_path(plan->project, path);
+
+    if (has_no_content(path)) {
+        plan_empty_bind(plan, service, path, mount);
+        return;
+    }
+    if (!value_at(mount, "read_only") &&
+        (plan->is_legacy || !path_is_within(text_at(mount, "target"), POSTGRES_SCRIPTS)))
+        set_text(plan->hidden_volumes, volume, origin_at(plan, mount, NULL));
+    plan_travelling_mount(plan, service, mount);
+}
+
+/* Return the volume of the nearest directory around this one, or NULL. */
+static const char *outer_volume(const struct compose_plan *plan, const char *path)
+{
+    const char *nearest = "";
+
+    foreach_member (dir, plan->written)
+        if (strcmp(dir.key, path) != 0 && path_is_within(path, dir.key) &&
+            strlen(dir.key) > strlen(nearest))
+            nearest = dir.key;
+    return *nearest ? volume_for_path(plan->project, nearest) : NULL;
+}
+
+static void explain_volume(struct compose_plan *plan, const struct plan_service *service,
+                           const char *path, const char *volume, json_t *mount)
+{
+    const bool is_held = json_object_get(service->volumes, volume);
+    const bool has_several = json_integer_value(value_at(service->request, "desiredCount")) > 1;
+
+    if (access(path, F_OK) < 0)
+        note(plan, mount, NULL,
+             "%s is missing, so the volume %s is mounted instead, with the owner and files that "
+             "the image has there",
+             path, volume);
+    else if (has_no_content(path))
+        note(plan, mount, NULL, "the volume %s is mounted in place of %s", volume, path);
+    else
+        warn(plan, mount, NULL,
+             "%s is writable, so it becomes the volume %s, which is filled from it only once. "
+             "Later changes there are not deployed%s. If it holds only code or settings, %s",
+             path, volume,
+             !is_held      ? ""
+             : has_several ? ", and ALL REPLICAS run on the volume's worker and go down with it"
+                           : ", and the service runs only on the volume's worker",
+             value_at(mount, "read_only") ? "add :ro to every mount that contains it" : "add :ro");
+}
+
+static void add_seeded(struct compose_plan *plan, struct plan_service *service, const char *path,
+                       json_t *mount)
+{
+    const char *volume = volume_for_path(plan->project, path);
+    json_t *copy;
+
+    add_data(plan, service, volume, NULL, mount);
+    copy = plan_copy(plan, service, mount, "seed,");
+    set_text(copy, "volume", volume);
+    set_text(copy, "outerVolume", outer_volume(plan, path));
+    json_object_set(copy, "writes", json_boolean(!value_at(mount, "read_only")));
+}
+
+/* Mount the volumes of the directories inside a mounted one. */
+static void add_inner_volumes(struct compose_plan *plan, struct plan_service *service,
+                              const char *path, json_t *mount)
 {
     struct project *project = plan->project;
+
+    foreach_item (key, sorted_keys(project, plan->written)) {
+        const char *dir = json_string_value(key);
+        const char *target = strcmp(dir, path) != 0 && path_is_within(dir, path)
+                                 ? plan_path_in_mount(project, service, mount, dir)
+                                 : NULL;
+        json_t *inner;
+
+        if (!target || json_array_size(service->copies) > ITEMS_MAX)
+            continue;
+        inner = pool_pack(project, "{s:s, s:s, s:O*}", "source", dir, "target", target, "read_only",
+                          value_at(mount, "read_only"));
+        project_set_origin(project, inner, NULL, origin_at(plan, mount, NULL));
+        add_seeded(plan, service, dir, inner);
+    }
+}
+
+static void plan_local_bind(struct compose_plan *plan, struct plan_service *service,
+                            const char *path, json_t *mount)
+{
+    if (json_object_get(plan->written, path)) {
+        add_seeded(plan, service, path, mount);
+        explain_volume(plan, service, path, volume_for_path(plan->project, path), mount);
+    } else if (access(path, F_OK) == 0 || errno != ENOENT) {
+        plan_travelling_mount(plan, service, mount);
+    } else if (is_written(plan, path)) { /* It needs mount points for volumes. */
+        add_mount(service, task_volume(plan, service), mount);
+    } else {
+        add_empty_directory(plan, service, path, mount);
+    }
+    add_inner_volumes(plan, service, path, mount);
+}
+
+/* The files of this machine's time zone are copied, so that no worker has to allow them, and all
+ * replicas agree. */
+static void plan_time_zone(struct compose_plan *plan, struct plan_service *service,
+                           const char *path, json_t *mount)
+{
+    struct stat status;
+
+    if (stat(path, &status) < 0 || !S_ISREG(status.st_mode)) {
+        note(plan, mount, NULL, "this machine has no file %s, so the image keeps its own", path);
+        return;
+    }
+    note(plan, mount, NULL, "%s is copied from this machine, not from the worker", path);
+    plan_copy(plan, service, mount, value_at(mount, "read_only") ? "" : "writable,");
+}
+
+static void plan_bind(struct compose_plan *plan, struct plan_service *service, json_t *mount)
+{
+    static const char *const time_zone_files[] = {"/etc/localtime", "/etc/timezone", NULL};
+    struct project *project = plan->project;
     const char *path = path_clean(project, take_text(plan, mount, "source"));
-    const char *volume = volume_for_path(project, path);
     const bool must_exist = json_is_false(take(plan, mount, "bind.create_host_path"));
+    const bool is_by_content = plan->is_legacy || service->database;
 
     if (text_equals(text_at(mount, "bind.propagation"), "rprivate"))
         take(plan, mount, "bind.propagation");
@@ -220,17 +345,17 @@ static void plan_bind(struct compose_plan *plan, struct plan_service *service, j
         refuse(plan, mount, NULL,
                "%s needs Docker's API, which workers do not have: remove the service",
                service->name);
-    } else if (!is_within(path, project->dir) && !json_object_get(project->local, path)) {
+    } else if (!is_by_content && text_in_list(path, time_zone_files)) {
+        plan_time_zone(plan, service, path, mount);
+    } else if (!path_is_local(project, path)) {
         take_with_note(plan, mount, "bind.create_host_path",
                        "the worker creates a missing directory");
         add_host_path(plan, service, path, mount);
-    } else if (has_no_content(path) && (!must_exist || access(path, F_OK) == 0)) {
-        plan_empty_bind(plan, service, path, mount);
+    } else if (must_exist && access(path, F_OK) < 0) {
+        refuse(plan, mount, NULL, "%s must be a readable file or directory", path);
     } else {
-        if (!value_at(mount, "read_only"))
-            set_text(plan->hidden_volumes, volume, origin_at(plan, mount, NULL));
-        set_add(plan->volumes, volume);
-        plan_travelling_mount(plan, service, mount);
+        (is_by_content ? plan_bind_by_content : plan_local_bind)(plan, service, path, mount);
+        set_add(plan->volumes, volume_for_path(project, path)); /* It may have been one before. */
     }
 }
 
@@ -365,7 +490,7 @@ static bool uses_any_path(const struct plan_service *service, json_t *paths)
         const char *own = text_at(volume, "host.sourcePath");
 
         foreach_member (path, own ? paths : NULL)
-            if (is_within(own, path.key) || is_within(path.key, own))
+            if (path_is_within(own, path.key) || path_is_within(path.key, own))
                 return true;
     }
     return false;

@@ -255,6 +255,7 @@ void plan_init(struct compose_plan *plan, struct project *project, bool is_lab)
                                   .external_secrets = pool_pack(project, "{}"),
                                   .hidden_volumes = pool_pack(project, "{}"),
                                   .named_volumes = pool_pack(project, "{}"),
+                                  .written = pool_pack(project, "{}"),
                                   .taken = pool_pack(project, "{}")};
     for (size_t kind = 0; kind < KIND_COUNT; kind++)
         plan->resources[kind] = pool_pack(project, "{}");
@@ -286,6 +287,7 @@ static void add_service(struct compose_plan *plan, const char *name, json_t *mod
         .shared_volumes = pool_pack(project, "{}"),
         .addresses = pool_pack(project, "[]"),
         .scratch_paths = pool_pack(project, "{}"),
+        .copies = pool_pack(project, "[]"),
         .database = take_flag(plan, model, DATABASE_KEY) ? pool_pack(project, "{}") : NULL,
     };
 }
@@ -333,6 +335,8 @@ void plan_build(struct compose_plan *plan, json_t *scales)
     apply_scales(plan, scales);
     foreach_service (service, plan)
         plan_database_keys(plan, service);
+    if (!plan->is_legacy)
+        plan_find_written(plan);
     foreach_service (service, plan)
         for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
             steps[i].run(plan, service);

@@ -21,8 +21,9 @@
 #define INGRESS_NAME     "compose-ingress" /* The load balancer for all projects' Traefik rules. */
 
 #define LINK_GROUP_PREFIX                                                                          \
-    "compose-rds:" /* Of the security groups that may reach a DB instance.                         \
-                    */
+    "compose-rds:"                      /* Of the security groups that may reach a DB instance.    \
+                                         */
+#define COPY_PLACEHOLDER "compose/copy" /* The valueFrom of a plan_service.copies item. */
 
 /* Workers of 0.2.0 lack this attribute. They would set HOST and PORT, and bypass virtual addresses.
  */
@@ -65,6 +66,10 @@ struct plan_service {
     json_int_t pull_period_s; /* As from plan_pull_period(). */
     json_t *image_volumes;    /* The set that plan_image_volumes() has added, or NULL. */
     size_t file_bytes;
+    /* The local paths that it mounts, for deploy/copies.h. Each has its `path`, `target`, `origin`,
+     * and the `prefix` of the name of its placeholder in `secrets`. One that fills a `volume` also
+     * has `writes`, and the `outerVolume` of a directory around it. */
+    json_t *copies;
 };
 
 struct compose_plan {
@@ -83,6 +88,7 @@ struct compose_plan {
      * `staysOnWorker` if that key is not to be advised, and SIZE_KEY's `size` and `sizeOrigin`.
      * Each may be absent. */
     json_t *named_volumes;
+    json_t *written; /* The set of local directories that are volumes. Empty if is_legacy. */
     json_t *taken;
 };
 

@@ -85,8 +85,21 @@ const char *plan_anonymous_volume(struct compose_plan *plan, const struct plan_s
 void plan_data_volume(struct compose_plan *plan, struct plan_service *service, const char *name,
                       json_t *mount);
 
+/* directories.c: fill plan->written, before plan_mounts(). */
+void plan_find_written(struct compose_plan *plan);
+/* Return where the service sees a local path through this mount, or NULL if it does not. */
+const char *plan_path_in_mount(struct project *project, const struct plan_service *service,
+                               const json_t *mount, const char *path);
+bool path_is_within(const char *path, const char *dir);
+/* Return whether a mount's clean source is on this machine, and not on the worker. */
+bool path_is_local(const struct project *project, const char *path);
+
 /* Let the source of a bind mount travel with the task. */
 void plan_travelling_mount(struct compose_plan *plan, struct plan_service *service, json_t *mount);
+
+/* Add an item to service->copies, and return it. `option` is "", or ends with a comma. */
+json_t *plan_copy(struct compose_plan *plan, struct plan_service *service, json_t *mount,
+                  const char *option);
 
 /* Put the service in a target group, whose checks use `check_port`. Return a list of actions that
  * forward to it. `purpose` identifies the group within the service. */

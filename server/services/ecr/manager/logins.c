@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "proto/task/secret_file.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/render.h"
 #include "server/api/sts/session.h"
@@ -109,6 +110,18 @@ static int add_login(struct txn *txn, const State__Settings *settings, const cha
     return 0;
 }
 
+/* `image` may be NULL. */
+static int add_login_if_own(struct txn *txn, const State__Settings *settings,
+                            const struct registry_hosts *hosts, const char *image,
+                            const struct secrets_wanted *wanted, uint64_t now_ms,
+                            Worker__PullResponse *response)
+{
+    bool own = false;
+    int r = image && strchr(image, '/') ? is_own(txn, settings, hosts, image, &own) : 0;
+
+    return err_up(r == 0 && own ? add_login(txn, settings, image, wanted, now_ms, response) : r);
+}
+
 int dispatch_add_logins(struct txn *txn, const State__Settings *settings,
                         const struct registry_hosts *hosts, const struct secrets_wanted *wanted,
                         uint64_t now_ms, Worker__PullResponse *response)
@@ -118,14 +131,12 @@ int dispatch_add_logins(struct txn *txn, const State__Settings *settings,
 
     for (size_t i = 0; i < definition->n_container_definitions && r == 0; i++) {
         const Ecs__ContainerDefinition *container = definition->container_definitions[i];
-        const char *image = container->image ? container->image : "";
-        bool own = false;
 
-        if (!strchr(image, '/') || container->repository_credentials)
-            continue;
-        r = is_own(txn, settings, hosts, image, &own);
-        if (r == 0 && own)
-            r = add_login(txn, settings, image, wanted, now_ms, response);
+        if (!container->repository_credentials)
+            r = add_login_if_own(txn, settings, hosts, container->image, wanted, now_ms, response);
+        for (size_t j = 0; j < container->n_secrets && r == 0; j++)
+            r = add_login_if_own(txn, settings, hosts, secret_file_image(container->secrets[j]),
+                                 wanted, now_ms, response);
     }
     return err_up(r);
 }

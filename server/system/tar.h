@@ -1,0 +1,31 @@
+/*
+ * Writes a file or a directory tree as a tar archive, and extracts one as `docker cp` does.
+ *
+ * Files, directories and symbolic links are kept with their owners, modes and times of
+ * modification. Sockets, pipes and devices are omitted, and hard links become separate files.
+ * Functions return NULL, or an error message that the caller frees.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <sys/stat.h>
+
+#include "base/bytes.h"
+
+enum tar_choice { TAR_ADD, TAR_ADD_WITHOUT_CHILDREN, TAR_OMIT, TAR_STOP };
+
+struct tar_source {
+    const char *path;
+    const char *name;  /* Of the entry for `path`. */
+    bool follows_link; /* If `path` itself is one. */
+    bool omits_times;  /* Equal trees then give equal bytes. */
+    bool compresses;   /* With gzip. */
+    uid_t id_max;      /* Higher owners and groups become root. 0: no limit. */
+    /* Called before each entry is read. NULL adds all. TAR_STOP is an error. */
+    enum tar_choice (*choose)(void *context, const char *path, const struct stat *status);
+    /* Receives the archive in blocks of a fixed size, except the last. Returns 0 or -errno. */
+    int (*write)(void *context, struct bytes block);
+    void *context;
+};
+
+char *tar_pack(const struct tar_source *source);
