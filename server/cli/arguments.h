@@ -23,7 +23,7 @@ struct arguments {
     bool in_order;
 };
 
-enum { ARGUMENTS_FLAGS = 32 };
+enum { ARGUMENTS_FLAGS = 40 };
 
 /* Parse the command line and return the number of positional arguments. On error, print it and exit
  * with EXIT_USAGE. The stored strings point into argv. */
