@@ -32,6 +32,7 @@ static int up_main(int argc, char **argv)
 {
     scope(compose_run_fini) struct compose_run run = {0};
     const char *scales[COMPOSE_NAMES_MAX];
+    bool shows_notes = false;
     size_t scale_count = 0;
     bool is_detached;
     json_t *counts;
@@ -43,12 +44,16 @@ static int up_main(int argc, char **argv)
          FLAG_AT(&run.options.pull_policy)},
         {"force-recreate", NULL, "Replace all tasks, and run completed ones again",
          FLAG_AT(&run.options.recreates)},
+        {"create-volumes", NULL, "Create the external volumes that do not exist",
+         FLAG_AT(&run.options.creates_volumes)},
         {"remove-orphans", NULL, "Remove the project's services that are not in the file",
          FLAG_AT(&run.options.removes_orphans)},
         {"upgrade", NULL, "Give a project of version 0.3.0 the current rules",
          FLAG_AT(&run.options.upgrades)},
         {"dry-run", NULL, "Check the files against the cluster, and change nothing",
          FLAG_AT(&run.options.is_dry_run)},
+        {"notes", NULL, "Also print the harmless notes about differences from Docker",
+         FLAG_AT(&shows_notes)},
         {"detach", NULL, "Return once the services run (the default)", FLAG_AT(&is_detached),
          .letter = 'd'},
         {"wait", NULL, "The same as --detach", FLAG_AT(&is_detached)},
@@ -61,6 +66,7 @@ static int up_main(int argc, char **argv)
                            .doc = "Create or update the project's services, wait until they run, "
                                   "and print their addresses."},
         true);
+    run.notes = shows_notes ? COMPOSE_WARNINGS_AND_NOTES : COMPOSE_WARNINGS_AND_COUNT;
     project_read(&run.project, &run.read);
     if (text_equals(run.options.pull_policy, "policy"))
         run.options.pull_policy = NULL;
@@ -89,12 +95,13 @@ static json_t *own_volumes(struct project *project)
     plan_build(&plan, NULL);
     json_object_clear(project->errors);
     json_object_clear(project->notes);
+    json_object_clear(project->warnings);
     return plan.volumes;
 }
 
 static int down_main(int argc, char **argv)
 {
-    scope(compose_run_fini) struct compose_run run = {0};
+    scope(compose_run_fini) struct compose_run run = {.notes = COMPOSE_NOTES};
     bool with_volumes = false;
     const struct flag flags[] = {
         {"volumes", NULL, "Also delete the volumes that the file names, except external ones",
@@ -180,7 +187,7 @@ static int compose_logs_main(int argc, char **argv)
 
 static int config_main(int argc, char **argv)
 {
-    scope(compose_run_fini) struct compose_run run = {0};
+    scope(compose_run_fini) struct compose_run run = {.notes = COMPOSE_NOTES};
     scope(buffer_fini) struct buffer text = {0};
     const char *format = "yaml";
     const struct flag flag = {"format", "FORMAT", "yaml (the default) or json", FLAG_AT(&format)};

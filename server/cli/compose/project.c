@@ -22,6 +22,7 @@ void project_init(struct project *project)
     project->errors = pool_pack(project, "{}");
     project->notes = pool_pack(project, "{}");
     project->warnings = pool_pack(project, "{}");
+    project->printed = pool_pack(project, "{}");
     project->origins = pool_pack(project, "{}");
 }
 
@@ -96,16 +97,18 @@ const char *project_origin(const struct project *project, const json_t *value, c
     return origin || !key ? origin : project_origin(project, value, NULL);
 }
 
+/* Add the message to `messages`, with its text without the origin as the value. */
 __attribute__((format(printf, 3, 0))) static void add_message(json_t *messages, const char *origin,
                                                               const char *format, va_list args)
 {
-    scope(text_free) char *message = NULL, *masked = NULL;
+    scope(text_free) char *message = NULL, *masked = NULL, *masked_text = NULL;
     char text[MESSAGE_BYTES];
 
     vsnprintf(text, sizeof text, format, args);
     message = origin ? mem_format("%s: %s", origin, text) : mem_string(text);
     masked = safe_text_masked(message);
-    set_add(messages, masked);
+    masked_text = safe_text_masked(text);
+    json_object_set_new_nocheck(messages, masked, json_string_nocheck(masked_text));
 }
 
 void *project_error(struct project *project, const char *origin, const char *format, ...)

@@ -21,8 +21,9 @@ struct project {
     json_t *variables;        /* For interpolation: name -> value. */
     json_t *local;            /* The set of absolute paths that the files gave as relative ones. */
     json_t *secret_variables; /* Service -> the set of its variables that come from env_file. */
-    json_t *errors, *notes;   /* Sets of messages, in order. */
-    json_t *warnings;         /* The set of those notes that are warnings. */
+    json_t *errors, *notes;   /* Messages, in order -> their text without the origin. */
+    json_t *warnings;         /* Those of the notes that are warnings. */
+    json_t *printed;          /* The set of notes that have been printed. */
     size_t expanded_bytes;
     json_t *origins, *pool;
 };

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/number.h"
-#include "server/cli/advice.h"
+#include "server/cli/compose/notes.h"
 #include "server/cli/reply.h"
 
 enum { DEFAULT_TIMEOUT_S = 600 };
@@ -72,17 +72,17 @@ bool compose_find_cluster(struct compose_run *run)
 
 void compose_print_notes(struct compose_run *run)
 {
-    size_t index = 0;
-
-    foreach_member (note, run->project.notes)
-        if (index++ >= run->notes_printed)
-            advice_print(stderr, "note: %s\n", note.key);
-    run->notes_printed = index;
+    if (run->notes != COMPOSE_NOTES)
+        notes_print_warnings(&run->project);
+    if (run->notes == COMPOSE_NOTES || run->notes == COMPOSE_WARNINGS_AND_NOTES)
+        notes_print(&run->project);
 }
 
 int compose_finish(struct compose_run *run)
 {
     compose_print_notes(run);
+    if (run->notes == COMPOSE_WARNINGS_AND_COUNT)
+        notes_print_count(&run->project);
     foreach_member (error, run->project.errors)
         cli_failed(run->program, "%s", error.key);
     return project_failed(&run->project) ? EXIT_FAILED : EXIT_DONE;
@@ -101,8 +101,8 @@ int compose_finish_change(struct compose_run *run, json_t *summary, const char *
 {
     struct project *project = &run->project;
     json_t *result =
-        pool_pack(project, "{s:s*, s:O*, s:O, s:O}", "project", project->name, "changes",
-                  run->deploy.changes, "notes", object_keys(project, project->notes), "errors",
+        pool_pack(project, "{s:s*, s:O*, s:O, s:O, s:O}", "project", project->name, "changes",
+                  run->deploy.changes, "notes", object_keys(project, project->notes), "importantNotes", object_keys(project, project->warnings), "errors",
                   object_keys(project, project->errors));
     const int code = compose_finish(run);
 

@@ -11,6 +11,14 @@
 
 enum { COMPOSE_NAMES_MAX = 200 };
 
+/* What a command prints of the project's notes. */
+enum compose_notes {
+    COMPOSE_WARNINGS,
+    COMPOSE_WARNINGS_AND_COUNT, /* At the end, the number of the other notes. */
+    COMPOSE_WARNINGS_AND_NOTES,
+    COMPOSE_NOTES, /* Warnings look like other notes, as in version 0.3.0. */
+};
+
 /* One run of a command. It starts zeroed. */
 struct compose_run {
     const char *program;
@@ -23,7 +31,7 @@ struct compose_run {
     struct compose_plan plan;
     struct contact *contact;
     struct deploy deploy;
-    size_t notes_printed;
+    enum compose_notes notes;
 };
 
 void compose_run_fini_scoped(struct compose_run *run);
@@ -42,7 +50,7 @@ bool compose_find_cluster(struct compose_run *run);
 size_t compose_find_services(struct compose_run *run, const char *names[COMPOSE_NAMES_MAX],
                              size_t count);
 
-/* Print the notes that have not been printed yet. */
+/* Print the warnings that have not been printed yet, and the notes if they are wanted. */
 void compose_print_notes(struct compose_run *run);
 
 /* Print the remaining messages, and return the exit code. */

@@ -79,9 +79,10 @@ static void check_data(struct deploy *deploy)
     json_t *volumes = volumes_list(deploy);
 
     foreach_member (volume, project_failed(project) ? NULL : deploy->plan->external_volumes)
-        if (!array_find(volumes, "name", volume.key))
+        if (!array_find(volumes, "name", volume.key) && !deploy->options.creates_volumes)
             project_error(project, json_string_value(volume.value),
-                          "the volume %s does not exist: remove `external` to create it",
+                          "the volume %s does not exist: remove `external` to create it, or "
+                          "repeat `up` with --create-volumes",
                           volume.key);
     foreach_member (volume, deploy->plan->hidden_volumes)
         if (array_find(volumes, "name", volume.key))

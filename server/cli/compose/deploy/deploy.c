@@ -5,6 +5,7 @@
 #include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/compose/deploy/steps.h"
+#include "server/cli/compose/notes.h"
 
 enum { ATTEMPTS_MAX = 5 };
 
@@ -93,12 +94,14 @@ static void attempt_up(struct deploy *deploy)
     resources_list(deploy);
     kept_volumes_recall(deploy);
     deploy_check(deploy);
+    notes_print_warnings(deploy->project);
     if (deploy->options.is_dry_run || project_failed(deploy->project))
         return;
     images_apply(deploy);
     orphans = remove_obsolete(deploy, deploy->options.removes_orphans);
     foreach_item (database, databases_remove(deploy, false))
         json_array_append_new(orphans, json_pack("[O, s]", database, ALIAS_MARK));
+    notes_print_warnings(deploy->project);
     volumes_place(deploy);
     secrets_apply(deploy);
     pins_pull_due(deploy);

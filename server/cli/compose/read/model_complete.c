@@ -177,6 +177,23 @@ static void imply_dependencies(struct project *project, json_t *service)
             imply_dependency(project, service, "volumes_from", json_string_value(from), NULL);
 }
 
+/* Swarm ignores depends_on, so a stack file may name a service that no longer exists. */
+static void drop_stale_dependencies(struct project *project, json_t *service)
+{
+    json_t *dependencies = value_at(service, "deploy") ? value_at(service, "depends_on") : NULL;
+
+    foreach_member (other, dependencies) {
+        if (json_object_get(value_at(project->model, "services"), other.key) ||
+            !json_is_true(value_at(other.value, "required")) ||
+            !text_equals(text_at(other.value, "condition"), "service_started"))
+            continue;
+        project_warn(project, project_origin(project, other.value, NULL),
+                     "the service %s is not defined, so as in Swarm nothing waits for it",
+                     other.key);
+        json_object_del(dependencies, other.key);
+    }
+}
+
 /* `visits` maps a service to false while it is being visited, and then to true. */
 static void check_dependencies(struct project *project, const char *name, json_t *visits)
 {
@@ -269,6 +286,8 @@ void model_complete(struct project *project, json_t *profiles)
                       "a project may have %d services", SERVICES_MAX);
     if (project_failed(project))
         return;
+    foreach_member (service, services)
+        drop_stale_dependencies(project, service.value);
     foreach_member (service, services) {
         if (!is_enabled(service.value, profiles)) {
             json_object_del(services, service.key);
