@@ -94,9 +94,9 @@ def clean_environment():
     return ["env", "-i", *(f"{name}={value}" for name, value in harness.passed_on().items() if not name.endswith(("LOST_MS", "TIMEOUT_MS")))]
 
 
-def shell(machine, command, check=True, **how):
+def shell(machine, command, check=True, timeout=harness.HANG_S, **how):
     return machine.run(*clean_environment(), "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/nonexistent", "sh", "-c", command,
-                       check=check, timeout=harness.HANG_S, **how)
+                       check=check, timeout=timeout, **how)
 
 
 def follow(site, steps):

@@ -8,8 +8,11 @@ import time
 
 import pytest
 
+import applications
+import guide
 import harness
 import machines
+import second_day
 import site_cluster
 import site_faults
 from site_faults import Fault
@@ -44,6 +47,34 @@ def test_the_short_series(site):
 def test_a_seeded_series(site):
     seed = int(os.environ.get("CAIS_SEED", time.strftime("%Y%m%d", time.gmtime())))
     site_faults.play(site, site_faults.seeded(seed, int(os.environ.get("E2E_FAULTS", "30"))), f"the series of CAIS_SEED={seed}")
+
+
+class SecondDaySite(site_cluster.Site):
+    """The site without its shop, as a cluster for second_day.play()."""
+    host, port, images = site_cluster.ADDRESS, 8080, f"docker.io/{applications.REPOSITORY}"
+
+    def __init__(self, made):
+        super().__init__(made, has_clocks=False)
+        self.registry = made.registry
+
+    def deploy(self):
+        self.cais(f"addresses add {self.host}")
+
+    def try_cais(self, command):
+        return guide.shell(self.live()[0], f"cais {command}", check=False, timeout=3 * second_day.START_S)
+
+    def cut_power(self, zone):
+        self.machines[zone].cut_power()
+
+    def restore_power(self, zone):
+        self.machines[zone].power_on()
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(bool(applications.missing()), reason=str(applications.missing()))
+def test_the_second_day_of_popular_applications(tmp_path):
+    with guide.site(tmp_path, "abc", SiteMachine) as made:
+        second_day.play(SecondDaySite(made), tmp_path)
 
 
 class TestTheFaultsAreReal:

@@ -100,10 +100,10 @@ static json_t *object_keys(struct project *project, json_t *object)
 int compose_finish_change(struct compose_run *run, json_t *summary, const char *done_text)
 {
     struct project *project = &run->project;
-    json_t *result =
-        pool_pack(project, "{s:s*, s:O*, s:O, s:O, s:O}", "project", project->name, "changes",
-                  run->deploy.changes, "notes", object_keys(project, project->notes), "importantNotes", object_keys(project, project->warnings), "errors",
-                  object_keys(project, project->errors));
+    json_t *result = pool_pack(
+        project, "{s:s*, s:O*, s:O, s:O, s:O}", "project", project->name, "changes",
+        run->deploy.changes, "notes", object_keys(project, project->notes), "importantNotes",
+        object_keys(project, project->warnings), "errors", object_keys(project, project->errors));
     const int code = compose_finish(run);
 
     json_object_update(result, summary);

@@ -205,7 +205,8 @@ static void plan_labels(struct compose_plan *plan, struct plan_service *service,
         else if (!is_understood(label.key))
             refuse(plan, labels, label.key,
                    "the load balancer that replaces Traefik has only rules by host and path, and "
-                   "no middlewares: remove the label, or set traefik.enable=false to route nothing here");
+                   "no middlewares: remove the label, or set traefik.enable=false to route nothing "
+                   "here");
     }
 }
 

@@ -1,0 +1,2 @@
+create table numbers (n integer);
+create table migrations (version integer primary key);
