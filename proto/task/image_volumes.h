@@ -10,7 +10,7 @@
 #define IMAGE_VOLUMES_PREFIX "Volumes of the image: "
 
 /* This label lists the paths at which the definition mounts volumes only because of the image. If
- * the image needs others, the sole first task of a deployment stays PENDING for a while and reports
+ * the image needs others, the sole first task of a deployment stays PENDING and reports
  * the right list after the prefix, so that the client can replace it before it has written data. */
 #define KEPT_VOLUMES_LABEL  "cais.kept-volumes"
 #define KEPT_VOLUMES_PREFIX "Waiting for a definition that keeps the volumes of the image: "

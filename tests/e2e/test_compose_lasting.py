@@ -92,6 +92,7 @@ def versions(project):
     return project.shell("app", "echo $VERSION; cat /data/schema").split()
 
 
+@pytest.mark.slow
 def test_an_image_stays_until_it_is_pulled_and_then_its_job_is_repeated(project):
     versioned(project)
     project.up()
@@ -103,6 +104,10 @@ def test_an_image_stays_until_it_is_pulled_and_then_its_job_is_repeated(project)
     versioned(project, pull_policy="always")
     project.up()
     assert versions(project) == ["2", "1", "2"]
+    move_tag(project, 3)
+    project.write({"new": box(volumes=["data:/data"])}, volumes={"data": None})  # The service app stays, as an orphan.
+    project.up()
+    assert project.shell("new", "echo $VERSION") == "2"
 
 
 @pytest.mark.slow
@@ -189,6 +194,22 @@ def test_volumes_follow_the_image_and_pin_only_who_has_them(lab, project):
     assert len({lab.run_cais("exec", "--dir", lab.directory, task.id, "--", "hostname").stdout for task in project.tasks("one")}) == 2
     project.up()
     assert project.shell("one", "hostname; cat /a/x").split() == ["one", "old"]
+    project.shell("named", "echo old >/a/x")
+    project.up("--renew-anon-volumes")
+    assert (project.shell("one", "ls /a; echo end"), project.shell("named", "cat /a/x")) == ("end", "old")
+
+
+@pytest.mark.slow
+def test_a_task_writes_nothing_until_up_has_given_it_its_image_s_volumes(lab, project):
+    move_tag(project, 1, ["/state"])
+    project.write({"db": box(scale=0)})
+    project.up()
+    lab.client().update_service(service="app-db", desiredCount=1)
+    wait_until("it waits", lambda: [task for task in project.tasks("db") if task.status == "PENDING" and "/state" in
+                                    lab.client().describe_tasks(tasks=[task.arn])["tasks"][0]["containers"][0].get("reason", "")])
+    project.write({"db": box()})
+    project.up()
+    assert len(compose.volumes(lab)) == 1 and [task.status for task in project.tasks("db")] == ["RUNNING"]
 
 
 @pytest.mark.slow
@@ -212,14 +233,15 @@ def test_after_a_power_cut_only_what_may_restart_runs_again(lab, project):
     assert runs(project, "seed") == 1 and project.up()["changes"] == ["never: starting"]
 
 
-def test_a_project_of_version_0_3_0_is_not_restarted_until_it_opts_in(lab, project):
+@pytest.mark.parametrize("opts_in", [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_a_project_of_version_0_3_0_is_not_restarted_until_it_opts_in(lab, project, opts_in):
     move_tag(project, 1, ["/state"])
     for name in ("site/index.html", "conf/app.conf", "app.env", "key"):
         (project.path / name).parent.mkdir(exist_ok=True)
         (project.path / name).write_text("A=1\n")
     project.write({
         "web": box(command="httpd -f -h /srv", ports=["$PORT:80"], volumes=["./site:/srv:ro", "./conf:/conf", "/anonymous"], restart="always",
-                   env_file="app.env", secrets=["key"], stop_signal="SIGINT", pull_policy="always", container_name="front", user="www",
+                   env_file="app.env", secrets=["key"], stop_signal="SIGINT", pull_policy="missing", container_name="front", user="www",
                    healthcheck={**HEALTHY, "interval": "1s", "retries": 30}, networks=["default", "back"], extra_hosts=["far:192.0.2.7"],
                    depends_on={"migrate": {"condition": "service_completed_successfully"}}),
         "db": box(volumes=["data:/data", "./missing:/more"], restart="on-failure:3", expose=[5432], networks={"back": {"aliases": ["sql"]}}),
@@ -236,6 +258,8 @@ def test_a_project_of_version_0_3_0_is_not_restarted_until_it_opts_in(lab, proje
     assert result["changes"] == [] and any("--upgrade" in note for note in result["notes"])
     assert ([project.ids(name) for name in ("web", "db", "agent")], compose.inventory(lab)) == before
     assert project.shell("db", "cat /data/rows") == "row"
+    if not opts_in:
+        return
     project.up("--upgrade")
     assert project.shell("db", "hostname; echo $VERSION; cat /more/x").split() == ["db", "1", "kept"]
     result = project.up()

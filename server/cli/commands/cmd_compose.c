@@ -48,6 +48,8 @@ static int up_main(int argc, char **argv)
          FLAG_AT(&run.options.creates_volumes)},
         {"remove-orphans", NULL, "Remove the project's services that are not in the file",
          FLAG_AT(&run.options.removes_orphans)},
+        {"renew-anon-volumes", NULL, "Delete anonymous volumes, and restart their services",
+         FLAG_AT(&run.options.renews_volumes), .letter = 'V'},
         {"upgrade", NULL, "Give a project of version 0.3.0 the current rules",
          FLAG_AT(&run.options.upgrades)},
         {"dry-run", NULL, "Check the files against the cluster, and change nothing",

@@ -28,8 +28,6 @@
 #include "server/worker/supervisor/image_report.h"
 #include "server/worker/supervisor/process.h"
 
-enum { UNKEPT_WAIT_MS = 60000 }; /* A client that is watching acts within a second. */
-
 static const char worker_dir[] = "../.."; /* A supervisor runs in DIR/tasks/ID. */
 
 struct shim_task {
@@ -333,7 +331,7 @@ static void inspect_image(struct shim_task *task, struct container *container)
     char *unkept = image_report_unkept(task->spec, spec);
 
     if (unkept)
-        container_postpone(container, unkept, clock_steady_ms() + UNKEPT_WAIT_MS);
+        container_postpone(container, unkept, UINT64_MAX);
     if (spec->image &&
         text_equals(docker_label(spec->definition, IMAGE_DIGEST_LABEL), IMAGE_DIGEST_RESOLVE)) {
         message_set_text(&container->report->image_digest, mem_string(spec->image->digest));

@@ -102,6 +102,8 @@ static void attempt_up(struct deploy *deploy)
     foreach_item (database, databases_remove(deploy, false))
         json_array_append_new(orphans, json_pack("[O, s]", database, ALIAS_MARK));
     notes_print_warnings(deploy->project);
+    if (deploy->options.renews_volumes)
+        kept_volumes_renew(deploy);
     volumes_place(deploy);
     secrets_apply(deploy);
     pins_pull_due(deploy);

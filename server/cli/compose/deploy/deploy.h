@@ -12,7 +12,7 @@
 #define CLUSTER "default"
 
 struct deploy_options {
-    bool rebuilds, recreates, removes_orphans, is_dry_run, upgrades;
+    bool rebuilds, recreates, removes_orphans, is_dry_run, upgrades, renews_volumes;
     const char *pull_policy; /* Overrides those of the services. May be NULL. */
     uint32_t timeout_s;
     bool creates_volumes; /* External ones may be missing. */

@@ -52,6 +52,32 @@ bool kept_volumes_discover(struct deploy *deploy, struct plan_service *service,
     return false;
 }
 
+void kept_volumes_renew(struct deploy *deploy)
+{
+    const char *mark = plan_anonymous_mark(deploy->project);
+
+    foreach_service (service, deploy->plan) {
+        json_t *names = pool_pack(deploy->project, "{}");
+
+        foreach_member (volume, service->shared_volumes)
+            if (strstr(volume.key, mark))
+                set_add(names, volume.key);
+        if (json_object_size(names) == 0)
+            continue;
+        if (service->is_daemon) {
+            project_warn(deploy->project, service->name, "is global, so it keeps its volumes");
+            continue;
+        }
+        if (json_object_get(deploy->services, service->ecs_name)) {
+            call(deploy, ECS "UpdateService", "{s:s, s:i}", "service", service->ecs_name,
+                 "desiredCount", 0);
+            tasks_await_end(deploy, service->ecs_name);
+            services_list(deploy);
+        }
+        volumes_remove(deploy, names);
+    }
+}
+
 void kept_volumes_list(struct deploy *deploy, json_t *names)
 {
     const char *mark = plan_anonymous_mark(deploy->project);

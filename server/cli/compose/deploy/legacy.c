@@ -41,16 +41,22 @@ bool project_is_legacy(struct deploy *deploy)
             return false;
         exists |= described != NULL;
     }
-    if (has_low_level(deploy)) {
-        if (deploy->options.upgrades)
-            project_error(project, "--upgrade", "needs version 0.4.0 on all managers, and level %d",
-                          CURRENT_RULES_LEVEL);
-        return true;
+    if (!has_low_level(deploy)) {
+        if (!exists || deploy->options.upgrades)
+            return false;
+        project_warn(
+            project, project->name,
+            "keeps the rules of version 0.3.0. To opt in to Docker's (docs/guides/compose.md), "
+            "give `up` the flag --upgrade once, which restarts the services");
+    } else if (deploy->options.upgrades) {
+        project_error(project, "--upgrade", "needs version 0.4.0 on all managers, and level %d",
+                      CURRENT_RULES_LEVEL);
+    } else {
+        project_warn(
+            project, project->name,
+            "has the rules of version 0.3.0 (docs/guides/compose.md), because the cluster's "
+            "level is below %d",
+            CURRENT_RULES_LEVEL);
     }
-    if (!exists || deploy->options.upgrades)
-        return false;
-    project_warn(project, project->name,
-                 "keeps the rules of version 0.3.0, which deployed it. To opt in to Docker's rules "
-                 "(docs/guides/compose.md), add --upgrade once; that restarts the services");
     return true;
 }

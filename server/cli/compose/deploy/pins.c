@@ -9,6 +9,7 @@
 
 #define RUNS_TAG   "compose:image"  /* The digest that a revision has run first. */
 #define PULLED_TAG "compose:pulled" /* "DIGEST SECONDS": the last pull of its image, and when. */
+#define IMAGE_PATH "taskDefinition.containerDefinitions.0.image"
 
 bool pin_applies(const struct compose_plan *plan, const struct plan_service *service)
 {
@@ -75,12 +76,11 @@ static void record_first_run(struct deploy *deploy, json_t *described)
 /* Return the service's last revision with the image that it is to have, or NULL. */
 static json_t *last_with_image(struct deploy *deploy, const struct plan_service *service)
 {
-    static const char path[] = "taskDefinition.containerDefinitions.0.image";
     json_t *described = definition_in_use(deploy, service);
 
-    if (!text_equals(text_at(described, path), image_of(service)))
+    if (!text_equals(text_at(described, IMAGE_PATH), image_of(service)))
         described = definition_newest(deploy, service);
-    return text_equals(text_at(described, path), image_of(service)) ? described : NULL;
+    return text_equals(text_at(described, IMAGE_PATH), image_of(service)) ? described : NULL;
 }
 
 /* A pin is a list: the digest, and when it was pulled, in seconds. */
@@ -89,9 +89,8 @@ static json_t *new_pin(struct project *project, const char *digest, size_t len, 
     return pool_pack(project, "[s%, I]", digest, len, (json_int_t)seconds);
 }
 
-static json_t *read_pin(struct deploy *deploy, const struct plan_service *service)
+static json_t *read_pin(struct deploy *deploy, json_t *described)
 {
-    json_t *described = last_with_image(deploy, service);
     const char *pulled = tag_value(value_at(described, "tags"), PULLED_TAG);
     const char *space = pulled ? strchr(pulled, ' ') : NULL, *digest;
 
@@ -106,21 +105,42 @@ static json_t *read_pin(struct deploy *deploy, const struct plan_service *servic
                    (uint64_t)json_number_value(value_at(described, "taskDefinition.registeredAt")));
 }
 
+/* Search the project's services that are not in the plan, as with `up SERVICE`. */
+static json_t *read_omitted_pin(struct deploy *deploy, const char *image)
+{
+    foreach_member (actual, deploy->services) {
+        json_t *described = plan_find_ecs(deploy->plan, actual.key)
+                                ? NULL
+                                : definition_find(deploy, text_at(actual.value, "taskDefinition"));
+        json_t *pin =
+            text_equals(text_at(described, IMAGE_PATH), image) ? read_pin(deploy, described) : NULL;
+
+        if (pin)
+            return pin;
+    }
+    return NULL;
+}
+
 void pins_read(struct deploy *deploy)
 {
     json_t *by_image = pool_pack(deploy->project, "{}");
 
     deploy->pins = pool_pack(deploy->project, "{}");
     foreach_service (service, deploy->plan) {
-        json_t *pin = pin_applies(deploy->plan, service) ? read_pin(deploy, service) : NULL;
+        json_t *pin = pin_applies(deploy->plan, service)
+                          ? read_pin(deploy, last_with_image(deploy, service))
+                          : NULL;
 
         json_object_set(deploy->pins, service->name, pin);
         json_object_set(by_image, image_of(service), pin);
     }
-    foreach_service (service, deploy->plan)
+    foreach_service (service, deploy->plan) {
+        json_t *shared = json_object_get(by_image, image_of(service));
+
         if (pin_applies(deploy->plan, service) && !json_object_get(deploy->pins, service->name))
             json_object_set(deploy->pins, service->name,
-                            json_object_get(by_image, image_of(service)));
+                            shared ? shared : read_omitted_pin(deploy, image_of(service)));
+    }
 }
 
 static const json_t *find_pin(struct deploy *deploy, const struct plan_service *service)
