@@ -146,6 +146,19 @@ static uint32_t text_added_in(const struct levels *levels, const ProtobufCMessag
     return 0;
 }
 
+static uint32_t length_added_in(const struct levels *levels, const ProtobufCMessage *message,
+                                const ProtobufCFieldDescriptor *field, size_t length)
+{
+    for (size_t i = 0; i < levels->list_count; i++) {
+        const struct level_list *row = &levels->lists[i];
+
+        if (length > row->max && row->type == message->descriptor &&
+            strcmp(row->member, field->name) == 0)
+            return row->level;
+    }
+    return 0;
+}
+
 static uint32_t field_level_needed(const struct levels *levels, const ProtobufCMessage *message,
                                    const ProtobufCFieldDescriptor *field)
 {
@@ -154,6 +167,7 @@ static uint32_t field_level_needed(const struct levels *levels, const ProtobufCM
     ProtobufCMessage **inner = NULL;
     size_t count = messages_in((ProtobufCMessage *)message, field, &inner);
 
+    level = max_level(level, length_added_in(levels, message, field, count));
     for (size_t i = 0; i < count; i++)
         level = max_level(level, level_needed(levels, inner[i], NULL));
     return level;

@@ -30,6 +30,15 @@ struct level_text {
     uint32_t level;
 };
 
+/* A repeated field of which older programs refuse more than `max` items, and the level that allowed
+ * more. */
+struct level_list {
+    const ProtobufCMessageDescriptor *type;
+    const char *member;
+    size_t max;
+    uint32_t level;
+};
+
 struct levels {
     const char *release; /* The program's version, for messages; NULL: none. */
     uint32_t lowest;     /* 0: also reads state written before there were levels. */
@@ -40,6 +49,8 @@ struct levels {
     size_t refused_count;
     const struct level_text *texts;
     size_t text_count;
+    const struct level_list *lists;
+    size_t list_count;
     uint32_t strict; /* From this level on, requests with newer fields are refused, not trimmed. */
 };
 

@@ -19,6 +19,7 @@
 #include "proto/level/level.h"
 #include "proto/level/version.h"
 #include "proto/level_rows.h"
+#include "proto/limits/ecs.h"
 #include "proto/parameters.pb-c.h"
 #include "proto/secrets.pb-c.h"
 
@@ -74,7 +75,19 @@ static const struct level_text texts[] = {
     {&discovery__dns_record__descriptor, "type", "CNAME", 3},
     {&ecs__tag__descriptor, "key", "cais:exclusive", 3},
     {&ecs__tag__descriptor, "key", "cais:lease", 3},
+    {&ecs__map_entry__descriptor, "key", "cais.group-add", 4},
+    {&ecs__map_entry__descriptor, "key", "cais.health-check", 4},
+    {&ecs__map_entry__descriptor, "key", "cais.host-ports", 4},
+    {&ecs__map_entry__descriptor, "key", "cais.stop-signal", 4},
+    {&elbv2__create_target_group_request__descriptor, "health_check_port", "task", 4},
+    {&elbv2__modify_target_group_request__descriptor, "health_check_port", "task", 4},
     {&ecs__map_entry__descriptor, "key", "cais.size", 4},
+};
+
+static const struct level_list lists[] = {
+    {&ecs__create_service_request__descriptor, "load_balancers", LIMIT_LOAD_BALANCERS, 4},
+    {&ecs__update_service_request__descriptor, "load_balancers", LIMIT_LOAD_BALANCERS, 4},
+    {&ecs__create_task_set_request__descriptor, "load_balancers", LIMIT_LOAD_BALANCERS, 4},
 };
 
 const struct levels levels_known = {
@@ -87,5 +100,7 @@ const struct levels levels_known = {
     .refused_count = sizeof refused / sizeof *refused,
     .texts = texts,
     .text_count = sizeof texts / sizeof *texts,
+    .lists = lists,
+    .list_count = sizeof lists / sizeof *lists,
     .strict = 2,
 };

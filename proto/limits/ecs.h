@@ -48,8 +48,9 @@
 #define LIMIT_SCALING_STEP                 10000
 #define LIMIT_WARMUP_S                     10000
 #define LIMIT_LIFECYCLE_HOOKS              10u
-#define LIMIT_TASK_SETS                    5u /* In a service, as in ECS. */
-#define LIMIT_LOAD_BALANCERS               5u /* Target groups of a service, as in ECS. */
+#define LIMIT_TASK_SETS                    5u  /* In a service, as in ECS. */
+#define LIMIT_LOAD_BALANCERS               5u  /* Target groups of a service, as in ECS. */
+#define LIMIT_UNCHECKED_LOAD_BALANCERS     50u /* Likewise, if nodes check none of them. */
 #define LIMIT_SERVICE_EVENTS               100u
 #define LIMIT_QUERY_CHARS                  2000u /* A cluster query expression, as in ECS. */
 #define LIMIT_QUERY_DEPTH                  50u   /* Nested parentheses. */

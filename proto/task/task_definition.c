@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/rpc.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/quantity.h"
 #include "proto/task/task_network.h"
 
@@ -157,39 +158,42 @@ uint32_t task_definition_host_port(const Ecs__RegisterTaskDefinitionRequest *spe
     return port > 0 && port <= UINT16_MAX ? (uint32_t)port : 0;
 }
 
-static State__Port *port_new(uint32_t number, const Ecs__PortMapping *mapping)
+static void add_port(State__Port ***ports, size_t *count, uint32_t number, bool is_udp)
 {
     State__Port *port = mem_new(State__Port);
 
     state__port__init(port);
     port->number = number;
-    port->udp = mapping->has_protocol && mapping->protocol == ECS__TRANSPORT_PROTOCOL__VALUE__udp;
-    return port;
+    port->udp = is_udp;
+    *ports = mem_resize(*ports, *count + 1, sizeof port);
+    (*ports)[(*count)++] = port;
 }
 
 size_t task_definition_host_ports(const Ecs__RegisterTaskDefinitionRequest *spec,
                                   State__Port ***out)
 {
-    State__Port **ports = NULL;
     size_t count = 0;
 
     *out = NULL;
-    if (task_has_address(spec)) /* Its ports are on its own address. */
-        return 0;
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
+        const char *label = container_label(container, HOST_PORTS_LABEL);
 
+        if (task_has_address(spec)) { /* Its mapped ports are on its own address. */
+            for (State__Binding binding; host_ports_next(&label, &binding);)
+                add_port(out, &count, binding.host_port, binding.udp);
+            continue;
+        }
         for (size_t m = 0; m < container->n_port_mappings; m++) {
             const Ecs__PortMapping *mapping = container->port_mappings[m];
             uint32_t number = task_definition_host_port(spec, mapping);
 
-            if (number == 0)
-                continue;
-            ports = mem_resize(ports, count + 1, sizeof ports[0]);
-            ports[count++] = port_new(number, mapping);
+            if (number != 0)
+                add_port(out, &count, number,
+                         mapping->has_protocol &&
+                             mapping->protocol == ECS__TRANSPORT_PROTOCOL__VALUE__udp);
         }
     }
-    *out = ports;
     return count;
 }
 

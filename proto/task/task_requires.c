@@ -5,6 +5,7 @@
 
 #include "proto/codec/message.h"
 #include "proto/logs/firelens.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/secret_file.h"
 #include "proto/task/task_network.h"
 #include "proto/task/volume.h"
@@ -99,6 +100,14 @@ static bool needs_port_ranges(const Ecs__RegisterTaskDefinitionRequest *spec)
     return false;
 }
 
+/* Without HEALTH_CHECK_LABEL, an older worker still runs the definition's own check. */
+static bool needs_docker_labels(const Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    return definition_has_label(spec, STOP_SIGNAL_LABEL) ||
+           definition_has_label(spec, GROUP_ADD_LABEL) ||
+           definition_has_label(spec, HOST_PORTS_LABEL);
+}
+
 static bool needs_fluentbit(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     const Ecs__ContainerDefinition *router = firelens_router(spec);
@@ -162,6 +171,7 @@ static const struct rule rules[] = {
     {{"ecs.capability.env-files.s3", NULL, NULL, false}, task_definition_uses_files},
     {{SECRET_FILES_ATTRIBUTE, NULL, NULL, true}, secret_files_are_used},
     {{SECRET_ARCHIVES_ATTRIBUTE, NULL, NULL, true}, secret_archives_are_used},
+    {{DOCKER_LABELS_ATTRIBUTE, NULL, NULL, true}, needs_docker_labels},
     {{EBS_ATTRIBUTE, NULL, NULL, true}, needs_disk},
     {{VOLUME_SIZE_ATTRIBUTE, NULL, NULL, true}, needs_size_limits},
 };

@@ -17,6 +17,7 @@
 #include "proto/logs/firelens.h"
 #include "proto/network/worker_groups.h"
 #include "proto/task/channel.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/fault_injection.h"
 #include "proto/task/quantity.h"
 #include "proto/task/secret_file.h"
@@ -111,6 +112,7 @@ static void add_machine(struct worker_options *out)
         add_built_in(out, SECRET_FILES_ATTRIBUTE, NULL);
         add_built_in(out, SECRET_ARCHIVES_ATTRIBUTE, NULL);
         add_built_in(out, CHANNEL_ATTRIBUTE, NULL);
+        add_built_in(out, DOCKER_LABELS_ATTRIBUTE, NULL);
     }
     if (out->oci && connect_is_offered())
         add_built_in(out, CONNECT_ATTRIBUTE, NULL);

@@ -96,6 +96,16 @@ def make_image(path, config=None, layers=(), tag="latest"):
     return f"oci:{path}:{tag}"
 
 
+def make_archive(path, config):
+    """Like make_image(), but in Docker's format, as `docker save` writes it."""
+    tar = busybox_layer()
+    described = {"architecture": {"x86_64": "amd64", "aarch64": "arm64"}.get(os.uname().machine, os.uname().machine), "os": "linux",
+                 "config": {**CONFIG, **config}, "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(tar).hexdigest()]}}
+    pathlib.Path(path).write_bytes(layer({"layer.tar": tar, "config.json": json.dumps(described),
+                                          "manifest.json": json.dumps([{"Config": "config.json", "Layers": ["layer.tar"]}])}))
+    return f"docker-archive:{path}"
+
+
 def extend_image(base, path, config, tar):
     """An OCI layout with the image of the layout `base`, one more layer, and another `config`."""
     base, path = pathlib.Path(base), pathlib.Path(path)

@@ -41,10 +41,8 @@ REFUSED = [
     ("cpuset: '0'", "cpuset: Cais has no counterpart"),
     ("imgae: x", "did you mean image"),
     ("ports: [70000]", "PUBLISHED"),
-    ("ports: ['53:53/udp']", "checks tasks by TCP"),
-    ("ports: ['8001-8006:8001-8006']", "may publish 5 ports"),
+    ("ports: ['8001-8051:8001-8051']", "may publish 50 ports"),
     ("ports: ['8001:1', '8001:2']", "published twice"),
-    ("ports: ['192.0.2.1:80:80']", "remove 192.0.2.1"),
     ("ports: ['$PORT:80']", "Address already in use"),
     ("volumes: [/var/run/docker.sock:/s]", "Docker's API"),
     ("volumes: [undefined:/d]", "must be defined"),
@@ -177,7 +175,7 @@ def test_a_killed_up_or_down_is_finished_by_the_next(lab, project):
     (box(command="false"), "completed_successfully", (), "bad failed: exit code 1"),
     (box(command="true", healthcheck={"test": "false"}), "healthy", (), "exits with code 0"),
     (box(healthcheck={"test": "false"}), "healthy", ("--wait-timeout", 2), "still waiting for bad"),
-    (box(ports=["$PORT:81"]), "healthy", ("--wait-timeout", 2), "still waiting for bad"),
+    (box(healthcheck={"test": "false", "interval": "100ms"}), "healthy", (), "bad is unhealthy"),
     (box(mem_reservation="900g"), "started", ("--wait-timeout", 1), "still waiting for bad"),
 ])
 def test_a_broken_service_fails_up_and_holds_back_its_dependents(project, service, condition, words, reason):

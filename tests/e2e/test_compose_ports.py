@@ -42,8 +42,8 @@ def get(project: compose.Project, name: str) -> str | None:
     return harness.fetch((project.host, project.ports[name]))
 
 
-def test_up_reports_which_services_are_ready_and_how_errors_are_counted(project):
-    assert "web: ready" in project.progress and "bad: accepts connections;" in project.progress
+def test_up_reports_how_errors_are_counted(project):
+    assert "web: running; without a healthcheck" in project.progress
     assert f"http://{project.host}:{project.ports['web']}" in project.output and get(project, "web") == "ok"
     assert "errors of bad, good, echo are counted only" in project.output
     assert "first response" in show(project, "bad")["errorCounting"] and "errorCounting" not in show(project, "web")

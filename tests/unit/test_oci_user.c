@@ -48,9 +48,15 @@ static const struct {
     size_t groups;
     const char *home;
 } users[] = {
-    {"", 0, 0, 0, "/"},         {"www", 33, 34, 1, "/srv"},      {"33", 33, 34, 1, "/srv"},
-    {"77", 77, 0, 0, "/"},      {"www:logs", 33, 50, 0, "/srv"}, {"www:7", 33, 7, 0, "/srv"},
+    {"", 0, 0, 0, "/"},
+    {"www", 33, 34, 1, "/srv"},
+    {"33", 33, 34, 1, "/srv"},
+    {"77", 77, 0, 0, "/"},
+    {"www:logs", 33, 50, 0, "/srv"},
+    {"www:7", 33, 7, 0, "/srv"},
     {"77:www", 77, 34, 0, "/"},
+    {":", 0, 0, 0, "/"},
+    {"www:", 33, 34, 1, "/srv"},
 };
 
 TEST(users_and_groups_are_those_of_the_image, .rows = ROWS(users))
@@ -80,6 +86,19 @@ TEST(an_unknown_user_or_group_is_named)
         ck_assert_ptr_nonnull(strstr(problem, unknown[i]));
         free(problem);
     }
+}
+
+TEST(added_groups_are_numbers_or_those_of_the_image)
+{
+    struct oci_user user = {0};
+    char *problem = oci_user_add_groups(root, "logs,999,video", &user);
+
+    ck_assert_str_eq(problem, "group video: the image has no such group");
+    ck_assert_uint_eq(user.group_count, 2);
+    ck_assert_uint_eq(user.groups[0], 50);
+    ck_assert_uint_eq(user.groups[1], 999);
+    free(problem);
+    oci_user_fini(&user);
 }
 
 /* The host has a user `daemon`. */

@@ -16,6 +16,7 @@ struct reading {
     const State__Worker *node;
     Balancer__TargetGroup *group;
     bool is_zonal;
+    bool has_ready;        /* A target on a connected worker serves, and is not unready. */
     State__Worker *worker; /* The last worker read, cached because many tasks share a worker. */
 };
 
@@ -41,6 +42,20 @@ static Elbv2__ModifyTargetGroupRequest *health_check_of(const Elbv2__CreateTarge
     return out;
 }
 
+static int find_ready(void *context, const struct target *target)
+{
+    struct reading *reading = context;
+    struct worker_state worker = {0};
+    int r = target->worker_seq
+                ? target_cache_worker(reading->cache, reading->txn, target->worker_seq, &worker)
+                : 0;
+
+    if (r < 0)
+        return err_up(r);
+    reading->has_ready = !target->is_unready && target->drain_until_ms == 0 && !worker.is_lost;
+    return reading->has_ready ? WALK_STOP : WALK_CONTINUE;
+}
+
 static int each_target(void *context, const struct target *target)
 {
     struct reading *reading = context;
@@ -64,7 +79,8 @@ static int each_target(void *context, const struct target *target)
     out->is_in_other_zone = zone && strcmp(zone, reading->node->zone) != 0;
     out->is_on_lost_worker = target->task_seq && worker.is_lost;
     out->is_on_flapping_worker = worker.is_flapping;
-    out->draining = target->drain_until_ms != 0;
+    /* To a node that sends no checks, all targets are healthy. */
+    out->draining = target->drain_until_ms != 0 || (target->is_unready && reading->has_ready);
     out->health = target->health ? target->health->state : STATE__HEALTH_STATE__HEALTH_UNKNOWN;
     ADD(reading->group, targets, out);
     return WALK_CONTINUE;
@@ -92,6 +108,8 @@ static int add_targets(struct reading *reading, const State__TargetGroup *record
 {
     int r = targets_are_zonal(reading->txn, record, &reading->is_zonal);
 
+    if (r == 0 && group_is_checked_by_task(record))
+        r = target_cache_read(reading->cache, reading->txn, record, find_ready, reading);
     if (r == 0)
         r = target_cache_read(reading->cache, reading->txn, record, each_target, reading);
     use_flapping_workers_if_needed(reading->group);
@@ -116,6 +134,8 @@ static int add_group(struct txn *txn, struct target_cache *cache, const State__W
     reading.group->protocol_version =
         mem_string(record->spec->protocol_version ? record->spec->protocol_version : "");
     reading.group->health_check = health_check_of(record->spec);
+    if (group_is_checked_by_task(record))
+        reading.group->health_check->health_check_enabled = false;
     attributes_append(attributes_of_group(record->spec->protocol), record->attributes,
                       record->n_attributes, &reading.group->attributes,
                       &reading.group->n_attributes);

@@ -3,9 +3,15 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/nodes.h"
+
+bool group_is_checked_by_task(const State__TargetGroup *group)
+{
+    return group->spec && text_equals(group->spec->health_check_port, CHECKED_BY_TASK);
+}
 
 uint64_t target_number(const struct target *target)
 {
@@ -98,11 +104,17 @@ static bool is_target(const State__TaskStatus *status)
 static int visit_task(struct reading *reading, struct txn *txn, const State__TaskStatus *status,
                       uint64_t seq)
 {
+    const bool is_unready = group_is_checked_by_task(reading->group) &&
+                            status->health != STATE__HEALTH_STATE__HEALTH_NONE &&
+                            status->health != STATE__HEALTH_STATE__HEALTH_HEALTHY;
+    State__TargetHealth own = STATE__TARGET_HEALTH__INIT;
     uint64_t worker_seq;
     int r = task_record_worker(txn, seq, &worker_seq);
 
     if (r < 0)
         return err_up(r);
+    own.state = status->health;
+    own.reason = "Target.FailedHealthChecks";
     for (size_t i = 0; i < status->n_targets && !reading->stopped && r == 0; i++) {
         const State__TaskTarget *record = status->targets[i];
         const struct target target = {.task_seq = seq,
@@ -110,7 +122,8 @@ static int visit_task(struct reading *reading, struct txn *txn, const State__Tas
                                       .address = record->address,
                                       .port = record->port,
                                       .drain_until_ms = status->drain_until_ms,
-                                      .health = record->health};
+                                      .health = is_unready ? &own : record->health,
+                                      .is_unready = is_unready};
 
         if (record->group_seq == reading->group->seq)
             r = visit(reading, &target);

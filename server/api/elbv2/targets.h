@@ -6,6 +6,10 @@
 
 #include "server/api/elbv2/tables.h"
 
+/* A HealthCheckPort with which nodes send no checks. Targets are as healthy as their tasks. */
+#define CHECKED_BY_TASK "task"
+bool group_is_checked_by_task(const State__TargetGroup *group);
+
 /* A target that is serving or draining. All pointers borrow from the records being read. */
 struct target {
     uint64_t task_seq;   /* 0 for a manually registered target. */
@@ -15,6 +19,8 @@ struct target {
     uint32_t port;
     uint64_t drain_until_ms;           /* 0 unless draining. */
     const State__TargetHealth *health; /* NULL until the first health report. */
+    /* With CHECKED_BY_TASK: the task is starting or unhealthy, and `health` is its own. */
+    bool is_unready;
 };
 
 /* target_number() permanently identifies a target within its group (balancer.Target.number): the

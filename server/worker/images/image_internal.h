@@ -97,6 +97,10 @@ int image_source_digest(const struct image_source *source, uint32_t timeout_ms,
 bool image_head_digest(const struct image_source *source, bool is_insecure,
                        char out_hex[IMAGE_HEX_CHARS + 1]);
 
+/* Read the image's configuration as the source has it. Returns 0 if that succeeds. */
+int image_source_configuration(const struct image_source *source, const char *hex,
+                               struct buffer *out);
+
 /* Fetch the image: its blobs into blobs/, and its index into the new directory `layout`. Every
  * process involved inherits `held_fd`. On IMAGE_REFUSED the caller frees *out_problem. */
 int image_source_copy(const struct image_source *source, const char *hex, const char *layout,

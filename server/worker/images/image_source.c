@@ -378,6 +378,20 @@ static char *exact_source(const struct image_source *source, const char *hex)
                                    : mem_string(name);
 }
 
+int image_source_configuration(const struct image_source *source, const char *hex,
+                               struct buffer *out)
+{
+    scope(text_free) char *name = exact_source(source, hex), *problem = NULL;
+    struct arguments arguments = {0};
+
+    start_arguments(&arguments, "inspect");
+    add(&arguments, "--raw");
+    add(&arguments, "--config");
+    add_credentials(&arguments, source, false);
+    add(&arguments, name);
+    return run(source, &arguments, source->store->settings->persistence_ms, NULL, out, &problem);
+}
+
 /* ---- measuring the download */
 
 /* Query the sizes in the manifest. This is done only for long pulls, because it takes up to two

@@ -19,6 +19,7 @@
  */
 #pragma once
 
+#include <jansson.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -85,6 +86,11 @@ int image_check(const char *dir);
  * a full disk or a damaged layer. */
 int image_acquire(const char *dir, const struct image_request *request, Oci__Image **out,
                   char **out_problem);
+
+/* Return the member Healthcheck of the configuration of an image that `request` has acquired, or
+ * NULL. This may query the image's source, once. The caller frees the result. */
+json_t *image_health_check(const char *dir, const struct image_request *request,
+                           const Oci__Image *image);
 
 /* Return the progress of a pull by any process, such as "Pulling image: 120 of 480 MB", or NULL if
  * there is no such pull yet. `reference` and `digest` are as in image_request. The caller frees the

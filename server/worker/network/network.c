@@ -411,10 +411,10 @@ static int begin_locked(struct work *work, const struct network_request *request
     if (network_ports_bind(request, others.list, others.count, &lent, network, out_problem) != 0)
         return NETWORK_REFUSED;
     set_paths(work, request, network);
-    if (request->mode == ECS__NETWORK_MODE__VALUE__awsvpc)
-        r = public_choose(work->net, request, &others, network);
-    else if (request->mode == ECS__NETWORK_MODE__VALUE__bridge)
+    if (request->mode != ECS__NETWORK_MODE__VALUE__none)
         r = public_reclaim_ports(work->net, request, network, out_problem);
+    if (r == 0 && request->mode == ECS__NETWORK_MODE__VALUE__awsvpc)
+        r = public_choose(work->net, request, &others, network);
     if (r == 0)
         r = record_write(work->net, network);
     return r < 0 ? err_up(r) : r;

@@ -99,6 +99,8 @@ int flows_delete_on_publish(const Supervise__Network *network, char **out_proble
         for (size_t j = 0; j < container->n_bindings && r == 0; j++)
             if (network->mode == ECS__NETWORK_MODE__VALUE__bridge)
                 r = flows_delete_binding(container->bindings[j], out_problem);
+        for (size_t j = 0; j < container->n_host_bindings && r == 0; j++)
+            r = flows_delete_binding(container->host_bindings[j], out_problem);
     }
     return r < 0 ? err_up(r) : r;
 }
@@ -107,6 +109,9 @@ static bool has_udp(const Supervise__ContainerNetwork *container)
 {
     for (size_t i = 0; i < container->n_bindings; i++)
         if (container->bindings[i]->udp)
+            return true;
+    for (size_t i = 0; i < container->n_host_bindings; i++)
+        if (container->host_bindings[i]->udp)
             return true;
     return false;
 }

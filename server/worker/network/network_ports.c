@@ -5,6 +5,9 @@
 #include "base/crc32c.h"
 #include "base/mem.h"
 #include "base/rng.h"
+#include "proto/codec/message.h"
+#include "proto/network/cidr.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/task_definition.h"
 #include "server/worker/runtime/ports.h"
 
@@ -38,6 +41,10 @@ static bool have_ports(Supervise__ContainerNetwork *const *containers, size_t co
 
 bool network_has_ports(const Supervise__Network *network, uint32_t first, uint32_t count, bool udp)
 {
+    for (size_t i = 0; i < network->n_containers; i++)
+        for (size_t j = 0; j < network->containers[i]->n_host_bindings; j++)
+            if (overlaps(network->containers[i]->host_bindings[j], first, count, udp))
+                return true;
     return network->mode != ECS__NETWORK_MODE__VALUE__awsvpc && /* Its ports are not host ports. */
            have_ports(network->containers, network->n_containers, first, count, udp);
 }
@@ -123,6 +130,32 @@ static char *bind_port(struct binder *binder, const Ecs__PortMapping *mapping,
     return check_fixed(binder, binding);
 }
 
+static char *bind_host_ports(struct binder *binder, const Ecs__ContainerDefinition *definition,
+                             Supervise__ContainerNetwork *container)
+{
+    const char *label = container_label(definition, HOST_PORTS_LABEL);
+    State__Binding binding = STATE__BINDING__INIT;
+
+    binding.address = (char *)binder->request->address;
+    while (binder->request->mode == ECS__NETWORK_MODE__VALUE__awsvpc &&
+           host_ports_next(&label, &binding)) {
+        char *problem;
+
+        binder->udp = binding.udp;
+        binder->count = 1;
+        problem = ipv4_parse(binding.address, &(uint32_t){0})
+                      ? check_fixed(binder, &binding)
+                      : mem_string("host ports need a worker with an IPv4 address");
+        if (problem)
+            return problem;
+        container->host_bindings = message_array_grow(container->host_bindings,
+                                                      container->n_host_bindings, sizeof(void *));
+        container->host_bindings[container->n_host_bindings++] =
+            (State__Binding *)message_copy(&binding.base);
+    }
+    return NULL;
+}
+
 static Supervise__ContainerNetwork *add_container(Supervise__Network *network,
                                                   const Ecs__ContainerDefinition *definition)
 {
@@ -146,18 +179,18 @@ int network_ports_bind(const struct network_request *request, Supervise__Network
     for (size_t i = 0; i < request->container_count; i++) {
         const Ecs__ContainerDefinition *definition = request->containers[i];
         Supervise__ContainerNetwork *container = add_container(out, definition);
+        char *problem = bind_host_ports(&binder, definition, container);
 
-        for (size_t j = 0; j < definition->n_port_mappings; j++) {
+        for (size_t j = 0; j < definition->n_port_mappings && !problem; j++) {
             State__Binding *binding = mem_new(State__Binding);
-            char *problem;
 
             state__binding__init(binding);
             problem = bind_port(&binder, definition->port_mappings[j], binding);
             container->bindings[container->n_bindings++] = binding;
-            if (problem) {
-                *out_problem = problem;
-                return PORTS_REFUSED;
-            }
+        }
+        if (problem) {
+            *out_problem = problem;
+            return PORTS_REFUSED;
         }
     }
     return 0;

@@ -9,6 +9,13 @@
 #include "proto/network/cidr.h"
 #include "server/worker/network/network_namespace.h"
 
+/* A lab's clients have loopback addresses, to which a task could not reply. For the task's host
+ * ports, such a source crosses the bridge as 245.x.y.z, and gets its 127 back in the task's
+ * namespace. 127.0.0.1 is masqueraded, as in Docker, because programs trust it. */
+#define DISGUISED "245.0.0.0/8"
+#define DISGUISE  "ip saddr & 0.255.255.255 | 245.0.0.0"
+#define RESTORE   "ip saddr & 0.255.255.255 | 127.0.0.0"
+
 /* %1$s is the name of both bridge and table, %2$s the subnet, %3$s the gateway. An existing table
  * is replaced in the same transaction. "cais*" matches the bridges of all workers here. */
 static const char table[] =
@@ -23,6 +30,7 @@ static const char table[] =
     "  map task_to_pool { type ipv4_addr : ipv4_addr; }\n"
     "  set own_addresses { type ipv4_addr; }\n"
     "  set machine_callers { type ipv4_addr; }\n"
+    "  set lab_host_ports { type ipv4_addr . inet_proto . inet_service; }\n"
     "  set kept_from { type ipv4_addr . inet_service; }\n"
     "  set listeners { type ipv4_addr . inet_service; }\n"
     "  set listeners_anywhere { type inet_service; }\n"
@@ -68,6 +76,8 @@ static const char table[] =
      * from a loopback address to a task, and between neighbours on the bridge. */
     "  chain nat_leaving {\n"
     "    type nat hook postrouting priority 100\n"
+    "    ip saddr 127.0.0.2-127.255.255.255 ct status dnat"
+    " ip daddr . meta l4proto . th dport @lab_host_ports snat to " DISGUISE "\n"
     "    oifname \"%1$s\" ip saddr 127.0.0.0/8 masquerade\n"
     "    oifname \"cais*\" ct status dnat snat to ip saddr map @task_to_pool\n"
     "    oifname \"%1$s\" ip saddr %2$s ct status dnat masquerade\n"
@@ -109,6 +119,7 @@ static const char table[] =
     "    ip saddr @own_addresses ip daddr & 255.255.252.0 @peer_subnets"
     " ct status & (snat | seen-reply) == snat reject\n"
     "    oifname != \"%1$s\" accept\n"
+    "    ip saddr " DISGUISED " drop\n"
     "    iifname \"%1$s\" accept\n"
     "    ct state established,related accept\n"
     "    ct status dnat accept\n"
@@ -126,6 +137,21 @@ static void write_binding(const char *bridge, const State__Binding *binding, con
                              to, binding->container_port + i);
 }
 
+/* A lab's workers share a machine, whose user also expects the port at 127.0.0.1. */
+static void write_host_binding(const char *bridge, const State__Binding *binding, const char *to,
+                               struct buffer *out)
+{
+    State__Binding local = *binding;
+
+    write_binding(bridge, binding, to, out);
+    if (!netns_is_beyond_loopback(binding->address))
+        return;
+    local.address = "127.0.0.1";
+    write_binding(bridge, &local, to, out);
+    buffer_append_format(out, "add element ip %s lab_host_ports { %s . %s . %u }\n", bridge, to,
+                         binding->udp ? "udp" : "tcp", binding->container_port);
+}
+
 static void write_container(const char *bridge, const Supervise__ContainerNetwork *container,
                             struct buffer *out)
 {
@@ -137,16 +163,23 @@ static void write_container(const char *bridge, const Supervise__ContainerNetwor
 
 static void write_network(const char *bridge, const Supervise__Network *network, struct buffer *out)
 {
+    const State__NetworkInterface *shared = network->interface;
+
     for (size_t i = 0; network->calls_machine && i < network->n_containers; i++)
         if (network->containers[i]->interface)
             buffer_append_format(out, "add element ip %s machine_callers { %s }\n", bridge,
                                  network->containers[i]->interface->address);
-    if (network->interface)
+    if (shared)
         buffer_append_format(out, "add element ip %s own_addresses { %s }\n", bridge,
-                             network->interface->address);
-    else
-        for (size_t i = 0; i < network->n_containers; i++)
-            write_container(bridge, network->containers[i], out);
+                             shared->address);
+    for (size_t i = 0; i < network->n_containers; i++) {
+        const Supervise__ContainerNetwork *container = network->containers[i];
+
+        if (!shared)
+            write_container(bridge, container, out);
+        for (size_t j = 0; shared && j < container->n_host_bindings; j++)
+            write_host_binding(bridge, container->host_bindings[j], shared->address, out);
+    }
 }
 
 void rules_write_table(const struct worker_net *net, struct buffer *out)
@@ -171,6 +204,7 @@ void rules_write_flush(const struct worker_net *net, struct buffer *out)
                          "flush map ip %1$s task_to_pool\n"
                          "flush set ip %1$s own_addresses\n"
                          "flush set ip %1$s machine_callers\n"
+                         "flush set ip %1$s lab_host_ports\n"
                          "flush set ip %1$s listeners\n"
                          "flush set ip %1$s listeners_anywhere\n"
                          "flush set ip %1$s udp_listeners\n"
@@ -284,6 +318,10 @@ static const char loopback_rules[] =
     "    type filter hook prerouting priority -150\n" /* Connection tracking runs at -200. */
     "    iifname != \"lo\" ip daddr 127.0.0.0/8 drop\n"
     "    iifname != \"lo\" ip saddr 127.0.0.0/8 ct state != { established, related } drop\n"
+    "  }\n"
+    "  chain lab_clients {\n"
+    "    type nat hook input priority 100\n"
+    "    ip saddr " DISGUISED " snat to " RESTORE "\n"
     "  }\n"
     "}\n";
 

@@ -25,6 +25,7 @@
 #include "server/worker/runtime/cgroup.h"
 #include "server/worker/runtime/cgroup_tree.h"
 #include "server/worker/runtime/task_dir.h"
+#include "server/worker/spec/docker_check.h"
 #include "server/worker/supervisor/process.h"
 #include "server/worker/users/id_range.h"
 #include "server/worker/users/task_users.h"
@@ -37,6 +38,14 @@ enum {
 };
 
 /* ---- up */
+
+static void add_image_check(Supervise__Container *container, const char *dir,
+                            const struct image_request *request)
+{
+    json_auto_t *of_image = image_health_check(dir, request, container->image);
+
+    docker_check_apply(container, of_image);
+}
 
 /* Pull all images. Returns NULL, or sets problem_container and returns the ECS reason why the task
  * cannot start, which the caller frees. */
@@ -62,6 +71,8 @@ static char *pull_images(const Supervise__Spec *spec, const char *dir,
 
         if (r < 0)
             return mem_format("CannotPullContainerError: %s (%s)", strerror(-r), err_trace());
+        if (r == 0 && docker_check_is_wanted(container))
+            add_image_check(container, dir, &request);
     }
     return problem;
 }

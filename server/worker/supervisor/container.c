@@ -15,6 +15,7 @@
 #include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/image_volumes.h"
 #include "proto/task/restart_rule.h"
 #include "server/system/clock.h"
@@ -142,6 +143,11 @@ void container_publish(struct container *container, Supervise__ContainerNetwork 
     report->n_bindings = published->n_bindings;
     published->bindings = old;
     published->n_bindings = count;
+    for (size_t i = 0; i < published->n_host_bindings; i++) {
+        report->bindings = mem_resize(report->bindings, report->n_bindings + 1, sizeof *old);
+        report->bindings[report->n_bindings++] =
+            (State__Binding *)message_copy(&published->host_bindings[i]->base);
+    }
 }
 
 /* Clear the previous run's result from the report. */
@@ -181,7 +187,8 @@ static bool shares_processes(const struct container *container)
 static uint64_t send_stop_signal(const struct container *container)
 {
     const Oci__Image *image = container->spec->image; /* NULL: a plain process. */
-    int number = image ? stop_signal_parse(image->stop_signal) : SIGTERM;
+    const char *label = container_label(container->spec->definition, STOP_SIGNAL_LABEL);
+    int number = image ? stop_signal_parse(label ? label : image->stop_signal) : SIGTERM;
     pid_t pid = container->main.pid;
     bool has_effect = !image || shares_processes(container) || stop_signal_has_effect(pid, number);
 

@@ -111,6 +111,19 @@ static void record_health_cause(struct shim_task *task, State__HealthState healt
             message_set_text(&report->cause, stopped_reason_unhealthy(&task->containers[i]));
 }
 
+/* Docker does not end an unhealthy container, which may be in the middle of a migration. So one
+ * with Docker's rules that has never been healthy fails its task only if other tasks serve. */
+static State__HealthState counted_health(const struct container *container)
+{
+    const Supervise__HealthCheck *check = container->spec->health_check;
+    const Worker__Assignment *assignment = container->task->assignment;
+
+    if (check && check->start_interval_ms && !container->health.has_passed &&
+        !(assignment && assignment->virtual_address_served))
+        return STATE__HEALTH_STATE__HEALTH_UNKNOWN;
+    return container->report->health;
+}
+
 /* A container that has failed is not ready until it runs again. */
 static State__HealthState health_of(const struct container *container)
 {
@@ -119,7 +132,7 @@ static State__HealthState health_of(const struct container *container)
     return report->state == STATE__TASK_STATE__TASK_PENDING && container->restart_delay_ms &&
                    report->exit_code != 0
                ? STATE__HEALTH_STATE__HEALTH_UNKNOWN
-               : report->health;
+               : counted_health(container);
 }
 
 /* The task's health is the worst of its essential containers that have a health check. */
@@ -361,6 +374,8 @@ void shim_task_prepared(struct shim_task *task)
         if (task->spec->containers[i]->image) /* The OCI runtime probe supplies its own image. */
             oci__image__free_unpacked(task->spec->containers[i]->image, NULL);
         task->spec->containers[i]->image = steal(prepared->containers[i]->image);
+        message_free((ProtobufCMessage *)task->spec->containers[i]->health_check);
+        task->spec->containers[i]->health_check = steal(prepared->containers[i]->health_check);
         task->spec->containers[i]->users = steal(prepared->containers[i]->users);
         task->spec->containers[i]->file_systems = steal(prepared->containers[i]->file_systems);
         task->spec->containers[i]->n_file_systems = prepared->containers[i]->n_file_systems;

@@ -8,31 +8,17 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "proto/task/docker_labels.h"
 #include "server/system/procfs.h"
 #include "storage/files/file.h"
 
 enum { LINE_BYTES = 256 };
 
-static int parse_name(const char *name)
-{
-    if (text_starts_with(name, "RTMIN+"))
-        return SIGRTMIN + (int)strtol(name + 6, NULL, 10);
-    for (int number = 1; number < SIGRTMIN; number++) {
-        const char *known = sigabbrev_np(number);
-
-        if (known && !strcmp(known, name))
-            return number;
-    }
-    return 0;
-}
-
 int stop_signal_parse(const char *text)
 {
-    int number = (int)strtol(text, NULL, 10);
+    int number = signal_parse(text);
 
-    if (number == 0)
-        number = parse_name(strncmp(text, "SIG", 3) ? text : text + 3);
-    return number > 0 && number <= SIGRTMAX ? number : SIGTERM;
+    return number ? number : SIGTERM;
 }
 
 /* Match the lines of /proc/PID/status for signals that the process blocks (and may wait for),

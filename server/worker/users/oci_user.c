@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "proto/task/docker_labels.h"
 #include "server/worker/images/image_view.h"
 #include "server/worker/supervisor/root.h"
 #include "storage/files/file.h"
@@ -94,6 +95,8 @@ char *oci_user_find(const char *root, const char *text, struct oci_user *out)
 
     if (group)
         *group++ = '\0';
+    if (group && !*group)
+        group = NULL;
     if (!find_user(root, *name ? name : "0", &user) ||
         (group && !find_group(root, group, &user.gid))) {
         oci_user_fini(&user);
@@ -105,15 +108,37 @@ char *oci_user_find(const char *root, const char *text, struct oci_user *out)
     return NULL;
 }
 
+char *oci_user_add_groups(const char *root, const char *list, struct oci_user *user)
+{
+    scope(text_free) char *copy = mem_string(list);
+    char *rest = NULL;
+    uint32_t gid;
+
+    for (char *name = strtok_r(copy, ",", &rest); name; name = strtok_r(NULL, ",", &rest)) {
+        if (!find_group(root, name, &gid))
+            return mem_format("group %s: the image has no such group", name);
+        add_group(user, gid);
+    }
+    return NULL;
+}
+
 char *oci_user_of(const Supervise__Container *container, struct oci_user *out)
 {
     const char *requested = container->definition->user;
+    const char *groups = container_label(container->definition, GROUP_ADD_LABEL);
     scope(file_close) int files = image_view_open(container->image);
     scope(text_free) char *root = mem_format("/proc/self/fd/%d", files);
+    char *problem;
 
     if (files < 0)
         return mem_format("cannot open the image's files: %s", strerror(-files));
-    return oci_user_find(root, requested && *requested ? requested : container->image->user, out);
+    problem =
+        oci_user_find(root, requested && *requested ? requested : container->image->user, out);
+    if (!problem && groups)
+        problem = oci_user_add_groups(root, groups, out);
+    if (problem)
+        oci_user_fini(out);
+    return problem;
 }
 
 void oci_user_fini(struct oci_user *user)

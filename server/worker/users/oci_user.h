@@ -20,7 +20,12 @@ struct oci_user {
  * error message that the caller frees. */
 char *oci_user_find(const char *root, const char *text, struct oci_user *out);
 
-/* Find the user of a container whose image is known: the definition's, or else the image's. Returns
- * the same as oci_user_find(). Call in a single-threaded process. */
+/* Add supplementary groups: names or numbers, separated by commas. Returns NULL, or an error
+ * message that the caller frees. */
+char *oci_user_add_groups(const char *root, const char *list, struct oci_user *user);
+
+/* Find the user of a container whose image is known: the definition's, or else the image's, with
+ * the groups of GROUP_ADD_LABEL. *out must be zeroed. Returns the same as oci_user_find(). Call in
+ * a single-threaded process. */
 char *oci_user_of(const Supervise__Container *container, struct oci_user *out);
 void oci_user_fini(struct oci_user *user);

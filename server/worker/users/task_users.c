@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/task/capability.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/secret_file.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/volume.h"
@@ -50,7 +51,8 @@ static bool has_high_ids(const Supervise__Container *container)
     struct oci_user user = {0};
     bool high;
 
-    if (!*text || !strcmp(text, "root"))
+    if ((!*text || !strcmp(text, "root")) &&
+        !container_label(container->definition, GROUP_ADD_LABEL))
         return false;
     free(oci_user_of(container, &user));
     high = user.uid >= ID_RANGE_SIZE || user.gid >= ID_RANGE_SIZE;

@@ -6,11 +6,13 @@
 #include "proto/codec/message.h"
 #include "proto/network/virtual_address.h"
 #include "proto/task/container_names.h"
+#include "proto/task/docker_labels.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/instance/flapping.h"
 #include "server/api/ecs/service/channel.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/render.h"
 #include "server/api/state/record_cache.h"
@@ -97,7 +99,8 @@ int map_remove_virtual(struct apply *a, uint64_t service_seq)
 
 /* A task's address, and the list of its service that has it. */
 struct entry {
-    enum { UNLISTED, READY, STANDBY, EXCLUDED, FLAPPING } list;
+    /* NOT_HEALTHY is no list: resolve_not_healthy() chooses one. */
+    enum { UNLISTED, READY, STANDBY, EXCLUDED, FLAPPING, NOT_HEALTHY } list;
     uint32_t address;
 };
 
@@ -121,7 +124,7 @@ static struct entry entry_of(const State__TaskStatus *status)
         return (struct entry){status->silent ? STANDBY : READY, address};
     for (size_t i = 0; i < status->n_containers; i++)
         if (!passes(status->containers[i]->health))
-            return (struct entry){EXCLUDED, address};
+            return (struct entry){NOT_HEALTHY, address};
     /* No health check is the cause: the task does not listen yet, or its worker is silent. */
     return (struct entry){
         status->health == STATE__HEALTH_STATE__HEALTH_UNKNOWN ? STANDBY : EXCLUDED, address};
@@ -257,6 +260,27 @@ static int copy_names(struct apply *a, const State__Task *task, Network__Virtual
     return 0;
 }
 
+/* Docker lets others reach a container whatever its health. So a task with Docker's rules gets the
+ * connections while none is ready. */
+static int resolve_not_healthy(struct apply *a, const State__Task *task, struct entry *entry)
+{
+    enum { LEVEL_DOCKER_LABELS = 4 };
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    uint32_t level = 0;
+    int r;
+
+    if (entry->list != NOT_HEALTHY)
+        return 0;
+    r = apply_level(a, &level);
+    if (r == 0 && level >= LEVEL_DOCKER_LABELS)
+        r = table_task_definition(a->txn, task->family, task->revision, &definition);
+    entry->list =
+        definition && definition->spec && definition_has_label(definition->spec, HEALTH_CHECK_LABEL)
+            ? STANDBY
+            : EXCLUDED;
+    return r < 0 ? err_up(r) : 0;
+}
+
 static int update(struct apply *a, const State__Task *task, struct entry from, struct entry to)
 {
     scope(virtual_free) Network__VirtualService *service = NULL;
@@ -267,7 +291,11 @@ static int update(struct apply *a, const State__Task *task, struct entry from, s
         return r < 0 ? err_up(r) : 0;
     if (service->is_routed)
         return err_up(update_routed(a, task, service, to));
-    r = to.list == READY ? load_worker(a, task->worker_seq, &worker) : 0;
+    r = resolve_not_healthy(a, task, &from);
+    if (r == 0)
+        r = resolve_not_healthy(a, task, &to);
+    if (r == 0 && to.list == READY)
+        r = load_worker(a, task->worker_seq, &worker);
     /* A deployment that never gets ready does not change the names of the tasks that serve. */
     if (r >= 0 && from.list != READY &&
         (to.list == READY || (from.list == UNLISTED && service->n_ready == 0)))

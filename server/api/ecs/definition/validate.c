@@ -9,6 +9,7 @@
 #include "proto/limits/names.h"
 #include "proto/limits/rpc.h"
 #include "proto/task/container_names.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/fargate.h"
 #include "proto/task/listen_variables.h"
 #include "proto/task/quantity.h"
@@ -47,6 +48,7 @@ static void check_memory(struct check *check, const void *message)
 static void check_labels(struct check *check, const void *message)
 {
     const Ecs__ContainerDefinition *container = message;
+    const char *problem = docker_labels_problem(check->request, container);
     const char *names = container_names_label(container);
 
     if (names && !container_names_are_valid(names))
@@ -54,6 +56,8 @@ static void check_labels(struct check *check, const void *message)
                      "The docker label " CONTAINER_NAMES_LABEL " must be host names, separated by "
                      "commas, with at most %d characters in all.",
                      CONTAINER_NAMES_CHARS);
+    if (problem)
+        check_client(check, "%s", problem);
     if (!listen_variables_is_valid(listen_variables_label(container)))
         check_client(check, "The docker label " LISTEN_VARIABLES_LABEL " must be on or off.");
 }

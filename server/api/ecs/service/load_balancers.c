@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "proto/limits/ecs.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_network.h"
 #include "server/api/ecs/deployment/shift_source.h"
@@ -12,6 +13,7 @@
 #include "server/api/ecs/service/cleared_fields.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/listener/forward_share.h"
+#include "server/api/elbv2/targets.h"
 
 enum { LEVEL_LOAD_BALANCERS = 2 };
 
@@ -219,6 +221,23 @@ static int check_container(struct apply *a, const Ecs__LoadBalancer *balancer,
                         balancer->container_name);
 }
 
+/* ECS's limit applies unless all groups are CHECKED_BY_TASK, which ECS does not have. */
+static int check_count(struct apply *a, struct load_balancers balancers)
+{
+    for (size_t i = 0; balancers.count > LIMIT_LOAD_BALANCERS && i < balancers.count; i++) {
+        scope(target_group_record_free) State__TargetGroup *group = NULL;
+        const char *arn = balancers.items[i]->target_group_arn;
+        int r = arn ? table_target_group_by_arn(a->txn, arn, &group) : TABLE_ABSENT;
+
+        if (r < 0)
+            return err_up(r);
+        if (r > 0 || !group_is_checked_by_task(group))
+            return apply_refuse(a, INVALID, "loadBalancers cannot have more than %u elements.",
+                                LIMIT_LOAD_BALANCERS);
+    }
+    return 0;
+}
+
 int load_balancers_check(struct apply *a, struct load_balancers balancers,
                          const State__TaskDefinition *definition)
 {
@@ -227,6 +246,7 @@ int load_balancers_check(struct apply *a, struct load_balancers balancers,
 
     if (level < LEVEL_LOAD_BALANCERS || !definition->spec)
         return err_up(r);
+    r = r == 0 ? check_count(a, balancers) : r;
     for (size_t i = 0; i < balancers.count && r == 0; i++) {
         if (!balancers.items[i]->target_group_arn || !balancers.items[i]->container_name)
             return apply_refuse(a, INVALID,

@@ -85,7 +85,7 @@ static void check_distinct(struct check *check, const void *before, const void *
 }
 
 const struct field_rule ecs_load_balancer_rules[] = {
-    {"load_balancers", .max = LIMIT_LOAD_BALANCERS, .rules = balancer_rules,
+    {"load_balancers", .max = LIMIT_UNCHECKED_LOAD_BALANCERS, .rules = balancer_rules,
      .pair = check_distinct},
     {0},
 };

@@ -208,11 +208,12 @@ static int set_health(struct apply *a, const struct task_pair *pair, State__Task
 static int end_drain(struct apply *a, const struct task_pair *pair, uint64_t group_seq)
 {
     State__TaskStatus after = *pair->status;
-    State__TaskTarget *remaining[LIMIT_LOAD_BALANCERS];
+    State__TaskTarget *remaining[LIMIT_UNCHECKED_LOAD_BALANCERS];
 
     after.targets = remaining;
     after.n_targets = 0;
-    for (size_t i = 0; i < pair->status->n_targets && after.n_targets < LIMIT_LOAD_BALANCERS; i++)
+    for (size_t i = 0;
+         i < pair->status->n_targets && after.n_targets < LIMIT_UNCHECKED_LOAD_BALANCERS; i++)
         if (pair->status->targets[i]->group_seq != group_seq)
             remaining[after.n_targets++] = pair->status->targets[i];
     if (after.n_targets == 0)

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/task/provider.h"
 #include "proto/task/task_network.h"
@@ -140,18 +141,23 @@ static Ecs__NetworkBinding *binding_message(const State__Binding *binding)
     return message;
 }
 
-/* A task with its own address binds no host ports, unless its public address is the worker's. */
-static bool binds_ports(const struct sources *from)
+/* A task with its own address binds no host ports, unless its public address is the worker's, or it
+ * has HOST_PORTS_LABEL. */
+static bool is_on_host(const struct sources *from, const State__Binding *binding)
 {
     const State__NetworkInterface *interface = from->status->interface;
 
-    return !has_address(from) ||
-           (interface && from->worker && !strcmp(interface->public_address, from->worker->address));
+    if (!has_address(from))
+        return true;
+    return interface && from->worker &&
+           (text_equals(interface->public_address, from->worker->address) ||
+            (text_equals(binding->address, from->worker->address) &&
+             !text_equals(binding->address, interface->address)));
 }
 
 /* Add what the worker reported. */
 static void add_reported(Ecs__Container *container, const State__Container *reported,
-                         bool with_bindings)
+                         const struct sources *from)
 {
     container->last_status = state_text(reported->state);
     container->reason = copy_unless_empty(reported->reason);
@@ -161,8 +167,9 @@ static void add_reported(Ecs__Container *container, const State__Container *repo
         ADD(container, gpu_ids, mem_string(reported->gpu_ids[i]));
     if (reported->has_exit_code)
         SET(container, exit_code, reported->exit_code);
-    for (size_t i = 0; with_bindings && i < reported->n_bindings; i++)
-        ADD(container, network_bindings, binding_message(reported->bindings[i]));
+    for (size_t i = 0; i < reported->n_bindings; i++)
+        if (is_on_host(from, reported->bindings[i]))
+            ADD(container, network_bindings, binding_message(reported->bindings[i]));
 }
 
 /* Tools wait for this agent before they call ExecuteCommand. */
@@ -191,7 +198,7 @@ static Ecs__Container *container_message(struct render *render, const struct sou
     SET(container, health_status,
         health_status(reported ? reported->health : STATE__HEALTH_STATE__HEALTH_NONE));
     if (reported)
-        add_reported(container, reported, binds_ports(from));
+        add_reported(container, reported, from);
     else
         container->last_status = mem_string(stopped ? "STOPPED" : "PENDING");
     if (has_address(from) && from->status->interface)

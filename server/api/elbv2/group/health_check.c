@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
+#include "server/api/elbv2/targets.h"
 
 enum {
     PATH_CHARS = 1024,
@@ -73,7 +74,7 @@ static bool is_port(const char *text)
 {
     size_t len = strspn(text, "0123456789");
 
-    return text_equals(text, TRAFFIC_PORT) ||
+    return text_equals(text, TRAFFIC_PORT) || text_equals(text, CHECKED_BY_TASK) ||
            (len > 0 && len <= 5 && !text[len] && text[0] != '0' &&
             strtol(text, NULL, 10) <= BALANCING_PORT_MAX);
 }

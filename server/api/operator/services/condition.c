@@ -176,33 +176,62 @@ static int check_rolled_back(struct exam *exam)
 
 /* ---- tasks */
 
+struct unhealthy_count {
+    uint64_t primary_seq;
+    uint32_t failed;
+    uint32_t never_healthy; /* Of the primary deployment. */
+};
+
+/* A worker reports the task's health as unknown if it must not be replaced for its failed checks.
+ */
+static bool is_spared(const State__TaskStatus *status)
+{
+    if (status->health != STATE__HEALTH_STATE__HEALTH_UNKNOWN || status->silent)
+        return false;
+    for (size_t i = 0; i < status->n_containers; i++)
+        if (status->containers[i]->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
+            return true;
+    return false;
+}
+
 static int count_unhealthy(void *context, struct txn *txn, uint64_t seq)
 {
     scope(task_status_record_free) State__TaskStatus *status = NULL;
-    uint32_t *count = context;
+    scope(task_record_free) State__Task *task = NULL;
+    struct unhealthy_count *count = context;
     int r = table_task_status(txn, seq, &status);
 
+    if (r == 0 && is_spared(status))
+        r = table_task(txn, seq, &task);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (task_serves(status)) /* health_told respects the grace period of targets. */
-        *count += status->n_targets > 0 ? status->health_told != 0
-                                        : status->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
+    if (!task_serves(status))
+        return WALK_CONTINUE;
+    /* health_told respects the grace period of targets. */
+    count->failed += status->n_targets > 0
+                         ? status->health_told != 0
+                         : status->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY;
+    count->never_healthy += task && task->deployment_seq == count->primary_seq;
     return WALK_CONTINUE;
 }
 
 /* A task that becomes unhealthy ends the steady state. */
 static int check_health(struct exam *exam)
 {
-    uint32_t count = 0;
+    struct unhealthy_count count = {.primary_seq = exam->service->primary_deployment_seq};
     int r = 0;
 
     if (!exam->service->steady)
         r = table_tasks_of_service(exam->render->txn, exam->service->seq, 0, count_unhealthy,
                                    &count);
-    if (count > 0)
-        add_problem(
-            exam, CONDITION_DEGRADED, "UNHEALTHY",
-            mem_format("%u running %s unhealthy", count, count == 1 ? "task is" : "tasks are"));
+    if (count.failed > 0)
+        add_problem(exam, CONDITION_DEGRADED, "UNHEALTHY",
+                    mem_format("%u running %s unhealthy", count.failed,
+                               count.failed == 1 ? "task is" : "tasks are"));
+    if (count.never_healthy > 0)
+        add_problem(exam, CONDITION_DEGRADED, "NEVER_HEALTHY",
+                    mem_format("%u running %s failed all health checks so far", count.never_healthy,
+                               count.never_healthy == 1 ? "task has" : "tasks have"));
     return err_up(r);
 }
 

@@ -190,21 +190,45 @@ const struct resource_type listener_type = {
     .remove = remove_listener,
 };
 
+void ports_release(struct deploy *deploy, const struct plan_service *service)
+{
+    foreach_item (port, service->host_ports) {
+        const char *name = pool_format(deploy->project, "%lld", reply_number(port, "port"));
+        json_t *record = json_object_get(deploy->found[KIND_LISTENER], name);
+
+        if (record && remove_listener(deploy, record))
+            json_object_del(deploy->found[KIND_LISTENER], name);
+    }
+}
+
 /* ---- after a failed update */
 
 static bool restore_listener(struct deploy *deploy, json_t *record, const json_t *old)
 {
+    json_t *wanted;
+
     if (!old)
         return remove_listener(deploy, record);
-    return update_listener(deploy, record,
-                           pool_pack(deploy->project, "{s:O, s:O, s:O, s:O}", "LoadBalancerArn",
-                                     value_at(old, "LoadBalancerArn"), "Protocol",
-                                     value_at(old, "Protocol"), "Port", value_at(old, "Port"),
-                                     "DefaultActions", value_at(old, "DefaultActions")));
+    wanted =
+        pool_pack(deploy->project, "{s:O, s:O, s:O, s:O}", "LoadBalancerArn",
+                  value_at(old, "LoadBalancerArn"), "Protocol", value_at(old, "Protocol"), "Port",
+                  value_at(old, "Port"), "DefaultActions", value_at(old, "DefaultActions"));
+    if (record)
+        return update_listener(deploy, record, wanted);
+    create_listener(deploy, NULL, wanted);
+    return true;
 }
 
 void ports_restore(struct deploy *deploy, const struct plan_service *service)
 {
+    foreach_item (port, service->host_ports) {
+        const char *name = pool_format(deploy->project, "%lld", reply_number(port, "port"));
+        const json_t *old = json_object_get(deploy->listed[KIND_LISTENER], name);
+
+        if (old && !json_object_get(deploy->found[KIND_LISTENER], name) &&
+            restore_listener(deploy, NULL, old))
+            deploy_changed(deploy, pool_format(deploy->project, "port %s", name), "rolled back");
+    }
     foreach_item (target, plan_resolve(deploy->project, value_at(service->request, "loadBalancers"),
                                        deploy->ids)) {
         const char *arn = text_at(target, "targetGroupArn");

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "proto/balancing/node_addresses.h"
 #include "proto/efs/efs_volume.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/task_network.h"
 #include "proto/task/volume.h"
 #include "server/cli/compose/deploy/copies.h"
@@ -22,6 +23,12 @@ static void require_attribute(struct deploy *deploy, const char *name, const cha
 
 static void check_workers(struct deploy *deploy)
 {
+    if (!deploy->plan->is_legacy &&
+        json_array_size(call_attributes(deploy, DOCKER_LABELS_ATTRIBUTE)) <
+            json_array_size(call_attributes(deploy, WORKER_ATTRIBUTE)))
+        project_warn(deploy->project, deploy->project->name,
+                     "workers of version 0.3.0 run health checks with ECS's timing, and not those "
+                     "of images: upgrade them");
     require_attribute(
         deploy, SECURITY_GROUPS_ATTRIBUTE,
         deploy->plan->is_lab
@@ -183,6 +190,40 @@ static void check_port(struct deploy *deploy, json_t *users, const char *balance
     set_text(users, key, balancer);
 }
 
+/* `users` is as above. ports_release() frees a port that the project's listener no longer needs. */
+static void check_host_ports(struct deploy *deploy, const json_t *users,
+                             const struct plan_service *service)
+{
+    struct project *project = deploy->project;
+
+    foreach_item (port, service->host_ports) {
+        const char *key = pool_format(project, "%lld", reply_number(port, "port"));
+        const char *user = text_at(users, key);
+
+        if (user && (strcmp(user, plan_balancer_name(project)) != 0 ||
+                     json_object_get(deploy->plan->resources[KIND_LISTENER], key)))
+            project_error(project, project_origin(project, port, NULL),
+                          "port %s is already used by the load balancer %s", key, user);
+    }
+}
+
+/* An address in `ports` may keep a port off other networks. Only if a node has it is that network
+ * known to be the one in which the load balancers listen. */
+static void check_node_addresses(struct deploy *deploy)
+{
+    foreach_member (address, deploy->plan->is_lab ? NULL : deploy->plan->node_addresses) {
+        bool is_found = false;
+
+        foreach_item (node, call_attributes(deploy, BALANCER_ATTRIBUTE))
+            is_found |= text_at(node, "value") &&
+                        node_addresses_contain(text_at(node, "value"), address.key);
+        if (!is_found && !project_failed(deploy->project))
+            project_error(deploy->project, json_string_value(address.value),
+                          "ports are published at the load balancer's addresses: remove %s",
+                          address.key);
+    }
+}
+
 static void check_ports(struct deploy *deploy)
 {
     json_t *users = pool_pack(deploy->project, "{}");
@@ -203,6 +244,9 @@ static void check_ports(struct deploy *deploy)
         check_port(deploy, users, INGRESS_NAME, rule.value, INGRESS_HTTP_PORT);
         check_port(deploy, users, INGRESS_NAME, rule.value, reply_number(rule.value, "port"));
     }
+    foreach_service (service, deploy->plan)
+        check_host_ports(deploy, users, service);
+    check_node_addresses(deploy);
 }
 
 void deploy_check(struct deploy *deploy)

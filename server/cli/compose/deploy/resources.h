@@ -46,6 +46,9 @@ void resources_prune(struct deploy *deploy, const json_t *orphans);
 /* Return the listeners of a load balancer, whose ARN may be NULL. */
 json_t *balancer_listeners(struct deploy *deploy, const char *arn);
 
+/* Remove the listeners at the ports that the service now publishes with mode: host. */
+void ports_release(struct deploy *deploy, const struct plan_service *service);
+
 /* Undo this run's changes to a service's listeners and their health checks. */
 void ports_restore(struct deploy *deploy, const struct plan_service *service);
 

@@ -74,6 +74,7 @@ static void start(struct deploy *deploy, struct progress *progress)
         progress->phase = PHASE_STARTED;
         return;
     }
+    ports_release(deploy, progress->service);
     primary = service_apply(deploy, progress->service, arn_of(progress));
     progress->inspected_ms = clock_steady_ms();
     progress->id = text_at(primary, "id");
@@ -95,8 +96,9 @@ static const char *problem_text(const json_t *condition, const char *kind)
 /* Return a problem with which the service does not count as running, or NULL. */
 static const char *obstacle_of(const json_t *condition)
 {
-    static const char *const kinds[] = {"DEPLOYMENT_FAILED", "TASKS_FAILING", "WAITING",
-                                        "UNHEALTHY",         "UNSERVED",      NULL};
+    static const char *const kinds[] = {
+        "DEPLOYMENT_FAILED", "TASKS_FAILING", "WAITING", "UNHEALTHY",
+        "NEVER_HEALTHY",     "UNSERVED",      NULL};
 
     for (const char *const *kind = kinds; *kind; kind++)
         if (problem_text(condition, *kind))
@@ -155,6 +157,10 @@ static void check_failure(struct deploy *deploy, struct progress *progress, cons
                 error);
     else if (problem_text(condition, "DEPLOYMENT_FAILED"))
         give_up(deploy, progress, "failed", error);
+    else if (problem_text(condition, "NEVER_HEALTHY"))
+        give_up(deploy, progress, "is unhealthy, and keeps running",
+                "if it needs more time, raise healthcheck.start_period; if the check is wrong, "
+                "change or disable it");
     else if (problem_text(condition, "ABANDONED"))
         give_up(deploy, progress, "failed", problem_text(condition, "ABANDONED"));
     else if (progress->service->is_server && reply_number(condition, "completedTasks") > 0)
@@ -168,9 +174,19 @@ static void check_failure(struct deploy *deploy, struct progress *progress, cons
         give_up(deploy, progress, "keeps failing, and is restarted each time", failing);
 }
 
+static bool has_own_check(const struct plan_service *service)
+{
+    const char *first = text_at(service->container, "healthCheck.command.0");
+
+    return first && strcmp(first, "NONE") != 0;
+}
+
+/* A task with a published TCP port is not ready before it listens, or has run for ten seconds. */
 static bool is_checked(const struct plan_service *service)
 {
-    return value_at(service->container, "healthCheck") || json_array_size(service->addresses) > 0;
+    return has_own_check(service) ||
+           (json_array_size(service->addresses) > 0 &&
+            array_find(value_at(service->container, "portMappings"), "protocol", "tcp"));
 }
 
 static bool is_proven(struct progress *progress, const json_t *condition)
@@ -187,31 +203,40 @@ static bool is_proven(struct progress *progress, const json_t *condition)
 }
 
 /* The caller frees the result. */
-static char *counts_text(const struct plan_service *service, json_int_t running, json_int_t desired)
+static char *counts_text(const struct compose_plan *plan, const struct plan_service *service,
+                         json_int_t running, json_int_t desired)
 {
     const json_t *port = value_at(service->container, "portMappings.0.containerPort");
 
-    if (running == 0 || json_array_size(service->addresses) == 0)
+    if (running == 0 || !plan->is_legacy || json_array_size(service->addresses) == 0)
         return mem_format("%lld of %lld running", running, desired);
     return mem_format("%lld of %lld running; the load balancer checks port %lld", running, desired,
                       json_integer_value(port));
 }
 
 /* Say no more than the checks prove. */
-static const char *ready_text(const struct plan_service *service, const json_t *condition)
+static const char *ready_text(struct deploy *deploy, const struct plan_service *service,
+                              const json_t *condition)
 {
+    static const char unproven[] = "running; without a healthcheck, nothing shows that it works";
+
     if (reply_number(condition, "completedTasks") > 0 &&
         reply_number(condition, "desiredCount") == 0)
         return "completed";
     if (problem_text(condition, "ERRORS"))
         return "running, but recent requests failed";
+    if (!deploy->plan->is_legacy) /* The check may be the image's. */
+        return has_own_check(service) ||
+                       array_find(service_tasks(deploy, service), "healthStatus", "HEALTHY")
+                   ? "ready"
+                   : unproven;
     if (value_at(service->container, "healthCheck") ||
         array_find(service->addresses, "scheme", "http") ||
         array_find(service->addresses, "scheme", "https"))
         return "ready";
     return is_checked(service)
                ? "accepts connections; without a healthcheck, nothing shows that it works"
-               : "running; without a healthcheck, nothing shows that it works";
+               : unproven;
 }
 
 /* Deploy the service again if its new task waits for other volumes. Return whether it does. */
@@ -235,8 +260,8 @@ static void watch_service(struct deploy *deploy, struct progress *progress)
     const json_int_t running = new_task_count(condition),
                      desired = reply_number(condition, "desiredCount");
     const char *obstacle = obstacle_of(condition);
-    const char *ready = ready_text(progress->service, condition);
-    scope(text_free) char *counts = counts_text(progress->service, running, desired);
+    const bool was_ready = progress->phase == PHASE_READY;
+    scope(text_free) char *counts = counts_text(deploy->plan, progress->service, running, desired);
 
     check_failure(deploy, progress, condition);
     if (project_failed(deploy->project) || adapt_volumes(deploy, progress, condition))
@@ -250,10 +275,10 @@ static void watch_service(struct deploy *deploy, struct progress *progress)
         progress->phase = running > 0 ? PHASE_RUNNING : PHASE_STARTED;
     if (progress->phase == PHASE_READY)
         progress->failing_ms = 0;
-    set_status(deploy, progress,
-               obstacle                         ? obstacle
-               : progress->phase == PHASE_READY ? ready
-                                                : counts);
+    if (progress->phase != PHASE_READY)
+        set_status(deploy, progress, obstacle ? obstacle : counts);
+    else if (progress->status && (!was_ready || problem_text(condition, "ERRORS")))
+        set_status(deploy, progress, ready_text(deploy, progress->service, condition));
 }
 
 static void watch_job(struct deploy *deploy, struct progress *progress)

@@ -46,6 +46,16 @@ void services_list(struct deploy *deploy)
     databases_list(deploy, arns);
 }
 
+json_t *service_tasks(struct deploy *deploy, const struct plan_service *service)
+{
+    json_t *arns = value_at(
+        call(deploy, ECS "ListTasks", "{s:s}", "serviceName", service->ecs_name), "taskArns");
+
+    return json_array_size(arns) > 0
+               ? value_at(call(deploy, ECS "DescribeTasks", "{s:O}", "tasks", arns), "tasks")
+               : NULL;
+}
+
 /* ---- changes */
 
 /* Without a version to return to, tasks keep trying: many programs exit until their database is up.

@@ -15,6 +15,9 @@ void deploy_roll_out(struct deploy *deploy);
 
 void services_list(struct deploy *deploy);
 
+/* Return the descriptions of the service's running tasks, or NULL. */
+json_t *service_tasks(struct deploy *deploy, const struct plan_service *service);
+
 /* Create a missing service without tasks, so that its name resolves before any task starts. */
 void service_prepare(struct deploy *deploy, const struct plan_service *service,
                      const char *definition);

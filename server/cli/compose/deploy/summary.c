@@ -20,7 +20,8 @@ static const char *host_of(struct deploy *deploy, const char *balancer)
     return host ? host : name;
 }
 
-static json_t *addresses_of(struct deploy *deploy, const struct plan_service *service)
+static json_t *addresses_of(struct deploy *deploy, const struct plan_service *service,
+                            json_t *tasks)
 {
     json_t *addresses = pool_pack(deploy->project, "[]");
 
@@ -35,6 +36,13 @@ static json_t *addresses_of(struct deploy *deploy, const struct plan_service *se
                                 reply_number(address, "port"),
                                 strcmp(scheme, "udp") == 0 ? "/udp" : ""));
     }
+    foreach_item (task, json_array_size(service->host_ports) > 0 ? tasks : NULL)
+        foreach_item (binding, value_at(task, "containers.0.networkBindings"))
+            json_array_append_new(
+                addresses,
+                json_sprintf("%s:%lld%s", text_at(binding, "bindIP"),
+                             reply_number(binding, "hostPort"),
+                             text_equals(text_at(binding, "protocol"), "udp") ? "/udp" : ""));
     return addresses;
 }
 
@@ -45,16 +53,6 @@ static const char *joined(struct project *project, json_t *list)
     foreach_item (item, list)
         text = pool_format(project, "%s%s%s", text, *text ? ", " : "", json_string_value(item));
     return text;
-}
-
-static json_t *running_tasks(struct deploy *deploy, const struct plan_service *service)
-{
-    json_t *arns = value_at(
-        call(deploy, ECS "ListTasks", "{s:s}", "serviceName", service->ecs_name), "taskArns");
-
-    return json_array_size(arns) > 0
-               ? value_at(call(deploy, ECS "DescribeTasks", "{s:O}", "tasks", arns), "tasks")
-               : NULL;
 }
 
 /* ---- warnings */
@@ -172,6 +170,12 @@ static void add_service_risks(struct deploy *deploy, const struct plan_service *
             risks, json_sprintf("%s runs only in %s, and is down until it has restarted elsewhere; "
                                 "as at each update, it loses the files that it wrote",
                                 service->name, zone));
+    if (!service->is_daemon && json_array_size(service->host_ports) > 0)
+        json_array_append_new(
+            risks,
+            json_sprintf(
+                "%s gets another address if it moves to another worker, because of mode: host",
+                service->name));
     if (service->is_daemon && service->writes_data &&
         (!writes_pool || writes_volume(service, volumes, false)))
         json_array_append_new(risks,
@@ -298,11 +302,11 @@ json_t *deploy_summary(struct deploy *deploy)
             add_database(deploy, service, summary);
         if (service->is_job || service->database)
             continue;
-        tasks = running_tasks(deploy, service);
+        tasks = service_tasks(deploy, service);
         json_array_append_new(value_at(summary, "services"),
                               json_pack("{s:s, s:I, s:O, s:s*}", "name", service->name, "tasks",
                                         reply_number(condition, "runningCount"), "addresses",
-                                        addresses_of(deploy, service), "problem",
+                                        addresses_of(deploy, service, tasks), "problem",
                                         service_problem(condition)));
         add_volume_warnings(deploy->project, service, tasks, value_at(summary, "warnings"));
         add_service_risks(deploy, service, tasks, volumes, value_at(summary, "risks"));

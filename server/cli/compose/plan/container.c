@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/image_volumes.h"
 #include "proto/task/listen_variables.h"
 #include "server/cli/compose/plan/translate.h"
@@ -101,6 +102,11 @@ static void plan_hostname(struct compose_plan *plan, struct plan_service *servic
                  expand_templates(plan, service, service->model, "hostname"));
 }
 
+void plan_label(struct plan_service *service, const char *key, const char *value)
+{
+    set_text(ensure_object(service->container, "dockerLabels"), key, value);
+}
+
 static void plan_labels(struct compose_plan *plan, struct plan_service *service)
 {
     json_t *labels = ensure_object(service->container, "dockerLabels");
@@ -111,14 +117,34 @@ static void plan_labels(struct compose_plan *plan, struct plan_service *service)
     json_object_update(labels, take_map(plan, service->model, "labels"));
 }
 
-static double take_seconds(struct compose_plan *plan, json_t *object, const char *key,
-                           double fallback)
+static void plan_groups(struct compose_plan *plan, struct plan_service *service)
 {
-    const json_t *value = take(plan, object, key);
-    double number =
-        json_is_string(value) ? scalar_seconds(json_string_value(value)) : json_number_value(value);
+    scope(buffer_fini) struct buffer list = {0};
 
-    return number > 0 ? number : fallback;
+    foreach_item (group, take(plan, service->model, "group_add")) {
+        const char *name = json_string_value(group);
+
+        if (!*name || strchr(name, ','))
+            refuse(plan, group, NULL, "must be the name or number of one group");
+        buffer_append_format(&list, "%s%s", list.len ? "," : "", name);
+    }
+    if (list.len > 0)
+        plan_label(service, GROUP_ADD_LABEL, buffer_text(&list));
+}
+
+static void plan_stop_signal(struct compose_plan *plan, struct plan_service *service)
+{
+    const char *name = take_text(plan, service->model, "stop_signal");
+
+    if (!name || !*name)
+        return;
+    if (plan->is_legacy)
+        warn(plan, service->model, "stop_signal",
+             "the image's STOPSIGNAL is sent, or else SIGTERM");
+    else if (signal_parse(name))
+        plan_label(service, STOP_SIGNAL_LABEL, name);
+    else
+        refuse(plan, service->model, "stop_signal", "must be a signal, such as SIGINT or 2");
 }
 
 static void plan_stop(struct compose_plan *plan, struct plan_service *service)
@@ -130,47 +156,12 @@ static void plan_stop(struct compose_plan *plan, struct plan_service *service)
         json_integer(period ? lround(fmax(1, ceil(scalar_seconds(period)))) : DOCKER_STOP_S));
 }
 
-/* ---- health */
+/* ---- resources */
 
 static int clamp(double value, int min, int max)
 {
     return (int)fmin(fmax(ceil(value), min), max);
 }
-
-static void plan_health(struct compose_plan *plan, struct plan_service *service)
-{
-    json_t *check = take(plan, service->model, "healthcheck"), *test = take(plan, check, "test");
-    const double interval = take_seconds(plan, check, "interval", 30);
-    const double timeout = take_seconds(plan, check, "timeout", 30);
-    const double retries = take_seconds(plan, check, "retries", 3);
-    const double start = take_seconds(plan, check, "start_period", 0);
-    const int ecs_interval = clamp(interval, 5, 300), ecs_timeout = clamp(timeout, 2, 60);
-    const int ecs_retries = clamp(retries, 1, 10);
-    /* A slow start keeps the time that fewer retries would take from it. */
-    const int ecs_start =
-        clamp(start + fmax(0, interval * retries - ecs_interval * ecs_retries), 0, 300);
-
-    take_with_note(plan, check, "start_interval",
-                   "the first checks run after 100 ms, 200 ms, 400 ms and so on");
-    if (!check || take(plan, check, "disable") || text_equals(text_at(test, "0"), "NONE"))
-        return;
-    if (!test) {
-        note(plan, check, NULL,
-             "nothing is checked, because the image's HEALTHCHECK is not run: add test");
-        return;
-    }
-    if (ecs_interval != interval || ecs_timeout != timeout || ecs_retries != retries ||
-        ecs_start != start)
-        note(plan, check, NULL,
-             "to fit ECS's ranges, uses interval %ds, timeout %ds, retries %d and start_period %ds",
-             ecs_interval, ecs_timeout, ecs_retries, ecs_start);
-    json_object_set_new(service->container, "healthCheck",
-                        json_pack("{s:O, s:i, s:i, s:i, s:i}", "command", test, "interval",
-                                  ecs_interval, "timeout", ecs_timeout, "retries", ecs_retries,
-                                  "startPeriod", ecs_start));
-}
-
-/* ---- resources */
 
 static void plan_memory(struct compose_plan *plan, struct plan_service *service)
 {
@@ -379,7 +370,8 @@ void plan_container(struct compose_plan *plan, struct plan_service *service)
         {"pids_limit", .instead = "a container may have 2,048 processes and threads"},
         {"deploy.resources.limits.pids",
          .instead = "a container may have 2,048 processes and threads"},
-        {"stop_signal", .instead = "the image's STOPSIGNAL is sent, or else SIGTERM"},
+        {"stop_signal", .run = plan_stop_signal},
+        {"group_add", .run = plan_groups},
         {"command", .run = plan_command},
         {"environment", .run = plan_environment},
         {"hostname", .run = plan_hostname},

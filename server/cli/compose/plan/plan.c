@@ -256,6 +256,7 @@ void plan_init(struct compose_plan *plan, struct project *project, bool is_lab)
                                   .hidden_volumes = pool_pack(project, "{}"),
                                   .named_volumes = pool_pack(project, "{}"),
                                   .written = pool_pack(project, "{}"),
+                                  .node_addresses = pool_pack(project, "{}"),
                                   .taken = pool_pack(project, "{}")};
     for (size_t kind = 0; kind < KIND_COUNT; kind++)
         plan->resources[kind] = pool_pack(project, "{}");
@@ -286,6 +287,7 @@ static void add_service(struct compose_plan *plan, const char *name, json_t *mod
         .volumes = pool_pack(project, "{}"),
         .shared_volumes = pool_pack(project, "{}"),
         .addresses = pool_pack(project, "[]"),
+        .host_ports = pool_pack(project, "[]"),
         .scratch_paths = pool_pack(project, "{}"),
         .copies = pool_pack(project, "[]"),
         .database = take_flag(plan, model, DATABASE_KEY) ? pool_pack(project, "{}") : NULL,

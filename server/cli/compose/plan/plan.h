@@ -54,6 +54,7 @@ struct plan_service {
     json_t *volumes;                /* The set of volumes that hold it on a worker. */
     json_t *shared_volumes;         /* Name -> whether it writes; also those in the pool. */
     json_t *addresses;              /* Each has scheme, port, and balancer or a rule's host. */
+    json_t *host_ports;             /* With mode: host. Each has port and protocol. */
     json_t *scratch_paths;          /* The set of travelling directories that it may write. */
     /* NULL unless it is a DB instance. That has the `name` of its KIND_NAME, `parameters`, the
      * `class`, and perhaps its major `version`, `user`, data `volume` and `isExternal`. */
@@ -88,7 +89,8 @@ struct compose_plan {
      * `staysOnWorker` if that key is not to be advised, and SIZE_KEY's `size` and `sizeOrigin`.
      * Each may be absent. */
     json_t *named_volumes;
-    json_t *written; /* The set of local directories that are volumes. Empty if is_legacy. */
+    json_t *written;        /* The set of local directories that are volumes. Empty if is_legacy. */
+    json_t *node_addresses; /* Address -> origin, of those in `ports` that a node must have. */
     json_t *taken;
 };
 

@@ -1,9 +1,11 @@
-/* Published ports: listeners of the project's load balancers. */
+/* Published ports: listeners of the project's load balancers, or ports of the tasks' workers. */
 #include "base/crc32c.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "proto/limits/ecs.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/task_network.h"
+#include "server/api/elbv2/targets.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/reply.h"
 
@@ -11,7 +13,7 @@ enum {
     FIRST_CHOSEN_PORT = 20000,
     CHOSEN_PORTS = 10000,
     LISTENERS_MAX = 50,
-    START_S = 300, /* How long a program may take to open its port. */
+    START_S = 300, /* How long a program of a legacy project may take to open its port. */
 };
 
 static void append_once(json_t *object, const char *key, json_t *item)
@@ -27,9 +29,9 @@ static void add_mapping(struct project *project, struct plan_service *service, c
                 pool_pack(project, "{s:i, s:s}", "containerPort", port, "protocol", protocol));
 }
 
-/* Load balancer nodes are in the default security group. */
-static void admit_nodes(struct compose_plan *plan, struct plan_service *service,
-                        const char *protocol, int port)
+/* Admit any client, or else the load balancer nodes, which are in the default security group. */
+static void admit(struct compose_plan *plan, struct plan_service *service, const char *protocol,
+                  int port, bool anyone)
 {
     struct project *project = plan->project;
     json_t *group =
@@ -38,7 +40,20 @@ static void admit_nodes(struct compose_plan *plan, struct plan_service *service,
     add_mapping(project, service, protocol, port);
     append_once(group, "Ingress",
                 pool_pack(project, "{s:s, s:i, s:i, s:[{s:s}]}", "IpProtocol", protocol, "FromPort",
-                          port, "ToPort", port, "Groups", "GroupId", DEFAULT_GROUP_ID));
+                          port, "ToPort", port, anyone ? "IpRanges" : "Groups",
+                          anyone ? "CidrIp" : "GroupId", anyone ? "0.0.0.0/0" : DEFAULT_GROUP_ID));
+}
+
+static size_t ports_max(const struct compose_plan *plan)
+{
+    return plan->is_legacy ? LIMIT_LOAD_BALANCERS : LIMIT_UNCHECKED_LOAD_BALANCERS;
+}
+
+static const char *check_port_text(struct compose_plan *plan, int port, int check_port)
+{
+    if (!plan->is_legacy)
+        return CHECKED_BY_TASK;
+    return check_port == port ? "traffic-port" : pool_format(plan->project, "%d", check_port);
 }
 
 json_t *plan_target_group(struct compose_plan *plan, struct plan_service *service,
@@ -48,25 +63,32 @@ json_t *plan_target_group(struct compose_plan *plan, struct plan_service *servic
     const char *name = pool_format(
         project, "%s-%s", plan_balancer_name(project),
         pool_digest(project, pool_pack(project, "[s, s, s]", service->name, purpose, protocol), 8));
-    json_t *group = plan_resource(
-        plan, KIND_TARGET_GROUP, name,
-        pool_pack(project, "{s:s, s:i, s:s}", "Protocol", protocol, "Port", port, "HealthCheckPort",
-                  check_port == port ? "traffic-port" : pool_format(project, "%d", check_port)));
+    json_t *group =
+        plan_resource(plan, KIND_TARGET_GROUP, name,
+                      pool_pack(project, "{s:s, s:i, s:s}", "Protocol", protocol, "Port", port,
+                                "HealthCheckPort", check_port_text(plan, port, check_port)));
 
-    admit_nodes(plan, service, "tcp", check_port);
+    if (plan->is_legacy)
+        admit(plan, service, "tcp", check_port, false);
     if (strcmp(protocol, "UDP") != 0)
-        admit_nodes(plan, service, "tcp", port);
+        admit(plan, service, "tcp", port, false);
     if (strstr(protocol, "UDP"))
-        admit_nodes(plan, service, "udp", port);
+        admit(plan, service, "udp", port, false);
     append_once(service->request, "loadBalancers",
                 pool_pack(project, "{s:O, s:s, s:i}", "targetGroupArn", group, "containerName",
                           text_at(service->container, "name"), "containerPort", port));
-    if (json_array_size(value_at(service->request, "loadBalancers")) > LIMIT_LOAD_BALANCERS)
+    if (json_array_size(value_at(service->request, "loadBalancers")) > ports_max(plan))
         refuse(plan, service->model, "ports",
-               "a service may publish %u ports, as in ECS; use network_mode: host for more",
-               LIMIT_LOAD_BALANCERS);
-    json_object_set_new(service->request, "healthCheckGracePeriodSeconds", json_integer(START_S));
+               "a service may publish %zu ports%s; use network_mode: host for more",
+               ports_max(plan), plan->is_legacy ? ", as in ECS" : "");
+    json_object_set_new(service->request, "healthCheckGracePeriodSeconds",
+                        json_integer(plan->is_legacy ? START_S : 0));
     return pool_pack(project, "[{s:s, s:O}]", "Type", "forward", "TargetGroupArn", group);
+}
+
+static bool is_on_host(const struct compose_plan *plan, const json_t *port)
+{
+    return !plan->is_legacy && text_equals(text_at(port, "mode"), "host");
 }
 
 /* Listeners open at all of the nodes' addresses, which only in a lab are loopback addresses. */
@@ -76,16 +98,23 @@ static bool may_publish(struct compose_plan *plan, json_t *port)
 
     if (!address || strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0)
         return true;
-    if (!text_starts_with(address, "127.") && strcmp(address, "::1") != 0)
-        refuse(plan, port, "host_ip",
-               "ports are published at the load balancer's addresses: remove %s", address);
-    else if (plan->is_lab)
+    if (!text_starts_with(address, "127.") && strcmp(address, "::1") != 0) {
+        if (is_on_host(plan, port))
+            refuse(plan, port, "host_ip", "mode: host publishes at the worker's address: remove %s",
+                   address);
+        else
+            warn(plan, port, "host_ip",
+                 "the port is open at the addresses of all load balancer nodes, and not only at %s",
+                 address);
+        set_text(plan->node_addresses, address, origin_at(plan, port, "host_ip"));
         return true;
-    else
-        note(plan, port, "host_ip",
-             "port %lld is not published, because other machines could reach it; remove %s to "
-             "allow that",
-             reply_number(port, "target"), address);
+    }
+    if (plan->is_lab)
+        return true;
+    note(plan, port, "host_ip",
+         "port %lld is not published, because other machines could reach it; remove %s to "
+         "allow that",
+         reply_number(port, "target"), address);
     return false;
 }
 
@@ -118,9 +147,10 @@ static const char *take_protocol(struct compose_plan *plan, json_t *port)
 
     if (strcasecmp(transport, protocol) != 0)
         refuse(plan, port, "protocol", "must be tcp or udp");
-    if (application && strcasecmp(application, "http") == 0 && strcmp(protocol, "TCP") == 0) {
-        note(plan, port, "app_protocol",
-             "tasks must respond to GET / with a status below 500, and to any request within 60 s");
+    if (application && strcasecmp(application, "http") == 0 && strcmp(protocol, "TCP") == 0 &&
+        !is_on_host(plan, port)) {
+        note(plan, port, "app_protocol", "tasks must respond to %sany request within 60 s",
+             plan->is_legacy ? "GET / with a status below 500, and to " : "");
         return "HTTP";
     }
     take_with_note(plan, port, "app_protocol",
@@ -128,9 +158,35 @@ static const char *take_protocol(struct compose_plan *plan, json_t *port)
     return protocol;
 }
 
+static void add_host_port(struct compose_plan *plan, struct plan_service *service, json_t *port,
+                          bool is_udp, int published)
+{
+    struct project *project = plan->project;
+    const char *transport = is_udp ? "udp" : "tcp";
+    const char *others = json_string_value(
+        json_object_get(value_at(service->container, "dockerLabels"), HOST_PORTS_LABEL));
+    const int target = (int)reply_number(port, "target");
+    json_t *address = pool_pack(project, "{s:i, s:s}", "port", published, "protocol", transport);
+
+    if (array_contains(service->host_ports, address))
+        refuse(plan, port, NULL, "port %d is published twice", published);
+    else if (json_array_size(service->host_ports) == LIMIT_PORT_MAPPINGS)
+        refuse(plan, service->model, "ports",
+               "a service may publish %u ports with mode: host; use network_mode: host for more",
+               LIMIT_PORT_MAPPINGS);
+    if (project_failed(project))
+        return;
+    project_set_origin(project, address, NULL, origin_at(plan, port, NULL));
+    json_array_append(service->host_ports, address);
+    admit(plan, service, transport, target, true);
+    plan_label(service, HOST_PORTS_LABEL,
+               pool_format(project, "%s%s%d:%d/%s", others ? others : "", others ? "," : "",
+                           published, target, transport));
+}
+
 /* Add a port to a map from published numbers to listeners. TCP and UDP share one. */
-static void collect_port(struct compose_plan *plan, const struct plan_service *service,
-                         json_t *port, json_t *listeners)
+static void collect_port(struct compose_plan *plan, struct plan_service *service, json_t *port,
+                         json_t *listeners)
 {
     const char *protocol = take_protocol(plan, port);
     const int published = may_publish(plan, port) ? published_of(plan, service, port) : 0;
@@ -139,7 +195,13 @@ static void collect_port(struct compose_plan *plan, const struct plan_service *s
 
     take(plan, port, "target");
     take(plan, port, "published");
-    if (!text_equals(take_text(plan, port, "mode"), "ingress"))
+    take(plan, port, "mode");
+    if (is_on_host(plan, port)) {
+        if (published > 0)
+            add_host_port(plan, service, port, strcmp(protocol, "UDP") == 0, published);
+        return;
+    }
+    if (!text_equals(text_at(port, "mode"), "ingress"))
         note(plan, port, "mode",
              "the port is published by the load balancer, which hides the clients' addresses");
     if (json_object_get(plan->resources[KIND_LISTENER], name) ||
@@ -187,10 +249,10 @@ static void add_listener(struct compose_plan *plan, struct plan_service *service
         "Protocol", protocol, "Port", published, "DefaultActions",
         plan_target_group(plan, service, name, protocol, target, check_port));
 
-    if (check_port == 0)
+    if (plan->is_legacy && check_port == 0)
         refuse(plan, port, NULL,
                "the load balancer checks tasks by TCP: name an open TCP port in expose");
-    else if (check_port != target)
+    else if (plan->is_legacy && check_port != target)
         note(plan, service->model, "ports",
              "all ports count as healthy while port %d accepts connections", check_port);
     project_set_origin(project, listener, NULL, origin_at(plan, port, NULL));
@@ -205,9 +267,9 @@ static void add_listener(struct compose_plan *plan, struct plan_service *service
 }
 
 /* Collect the ports that have a published number, or the others. Nobody can rely on the number of
- * the latter, so they give way at ECS's limit. */
-static void collect_ports(struct compose_plan *plan, const struct plan_service *service,
-                          bool numbered, json_t *listeners)
+ * the latter, so they give way at the limit. */
+static void collect_ports(struct compose_plan *plan, struct plan_service *service, bool numbered,
+                          json_t *listeners)
 {
     foreach_item (port, take(plan, service->model, "ports")) {
         const size_t count = json_object_size(listeners);
@@ -215,12 +277,12 @@ static void collect_ports(struct compose_plan *plan, const struct plan_service *
         if ((value_at(port, "published") != NULL) != numbered)
             continue;
         take_with_note(plan, port, "name", "is not stored: ports are listed by number");
-        if (count > LIMIT_LOAD_BALANCERS)
+        if (count > ports_max(plan))
             take_all(plan, port, NULL); /* plan_target_group() refuses the service. */
-        else if (count == LIMIT_LOAD_BALANCERS && !numbered)
+        else if (count == ports_max(plan) && !numbered)
             note(plan, take_all(plan, port, NULL), NULL,
-                 "only other services reach port %lld, because a service may publish %u ports",
-                 reply_number(port, "target"), LIMIT_LOAD_BALANCERS);
+                 "only other services reach port %lld, because a service may publish %zu ports",
+                 reply_number(port, "target"), ports_max(plan));
         else
             collect_port(plan, service, port, listeners);
     }

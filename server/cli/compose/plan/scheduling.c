@@ -125,7 +125,8 @@ static void plan_dependencies(struct compose_plan *plan, struct plan_service *se
         const char *condition = take_choice(plan, dependency.value, "condition",
                                             "service_started|service_healthy|" COMPLETED, NULL);
 
-        if (other && !other->database && text_equals(condition, "service_healthy") &&
+        if (plan->is_legacy && other && !other->database &&
+            text_equals(condition, "service_healthy") &&
             !value_at(other->model, "healthcheck.test"))
             note(plan, dependency.value, "condition",
                  "%s has no healthcheck.test, and its image's is not run: this waits until its "
@@ -177,7 +178,8 @@ void plan_rollout(struct compose_plan *plan, struct plan_service *service)
 {
     json_t *update = take(plan, service->model, "deploy.update_config");
     const bool is_alone =
-        service->writes_data || text_equals(text_at(service->model, "network_mode"), "host") ||
+        service->writes_data || json_array_size(service->host_ports) > 0 ||
+        text_equals(text_at(service->model, "network_mode"), "host") ||
         array_find(value_at(service->request, "placementConstraints"), "type", "distinctInstance");
     const char *order = take_choice(plan, update, "order", "start-first|stop-first",
                                     is_alone ? "stop-first" : NULL);

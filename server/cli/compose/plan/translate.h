@@ -52,6 +52,9 @@ const char *plan_problem_of(struct project *project, const ProtobufCMessageDescr
 /* Run the API's own validation on the definition so far. A failure is blamed on this key. */
 void plan_validate(struct compose_plan *plan, const struct plan_service *service, const char *path);
 
+/* Set a docker label of the service's container. */
+void plan_label(struct plan_service *service, const char *key, const char *value);
+
 /* Replace what ECS does not allow in a name with _. */
 const char *plan_safe_name(struct project *project, const char *name);
 
@@ -62,6 +65,7 @@ typedef void plan_step(struct compose_plan *plan, struct plan_service *service);
 plan_step plan_lifecycle, plan_rollout, plan_placement; /* scheduling.c */
 plan_step plan_image;                                   /* image.c */
 plan_step plan_container;                               /* container.c */
+plan_step plan_health;                                  /* health.c */
 plan_step plan_database_keys, plan_database;            /* database.c */
 plan_step plan_files;                                   /* files.c */
 plan_step plan_lasting;                                 /* lasting.c */
@@ -101,8 +105,8 @@ void plan_travelling_mount(struct compose_plan *plan, struct plan_service *servi
 json_t *plan_copy(struct compose_plan *plan, struct plan_service *service, json_t *mount,
                   const char *option);
 
-/* Put the service in a target group, whose checks use `check_port`. Return a list of actions that
- * forward to it. `purpose` identifies the group within the service. */
+/* Put the service in a target group, whose checks use `check_port` if the plan is legacy. Return a
+ * list of actions that forward to it. `purpose` identifies the group within the service. */
 json_t *plan_target_group(struct compose_plan *plan, struct plan_service *service,
                           const char *purpose, const char *protocol, int port, int check_port);
 

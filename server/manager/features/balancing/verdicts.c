@@ -295,7 +295,8 @@ static int each_target(void *context, const struct target *target)
     bool drained =
         drains && (decision->time.wall_ms >= target->drain_until_ms ||
                    (all_have_reported && !opinion.any_busy) || is_fenced(decision->txn, target));
-    State__TargetHealth *health = drains ? NULL : new_health(target, &opinion, all_have_reported);
+    State__TargetHealth *health =
+        drains || target->is_unready ? NULL : new_health(target, &opinion, all_have_reported);
     Command__TargetVerdict *verdict;
 
     decision->waits |= (drains && !drained) || (opinion.any_unsure && !drains && !health);

@@ -20,7 +20,7 @@ bool public_is_needed(const char *dir, const Network__Attachment *attachment);
 int public_choose(const struct worker_net *net, const struct network_request *request,
                   const struct records *others, const Supervise__Network *network);
 
-/* Reclaim the fixed ports of a bridge or host task from the tasks that borrowed them. `net` must be
+/* Reclaim a task's fixed ports on the worker from the tasks that borrowed them. `net` must be
  * locked. On RECORDS_REFUSED the caller frees *out_problem. */
 int public_reclaim_ports(const struct worker_net *net, const struct network_request *request,
                          const Supervise__Network *network, char **out_problem);

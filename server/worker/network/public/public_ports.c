@@ -261,6 +261,12 @@ int public_ports_reserve_fixed(const struct worker_net *net, const struct networ
     for (size_t i = 0; i < network->n_containers; i++) {
         const Supervise__ContainerNetwork *container = network->containers[i];
 
+        for (size_t j = 0; j < container->n_host_bindings && r == 0; j++) {
+            r = reserve(net, container->host_bindings[j], container->host_bindings[j]->host_port);
+            *out_any = true;
+        }
+        if (request->mode == ECS__NETWORK_MODE__VALUE__awsvpc)
+            continue;
         for (size_t j = 0; j < container->n_bindings && r == 0; j++) {
             if (!is_host && request->containers[i]->port_mappings[j]->host_port <= 0)
                 continue;

@@ -45,8 +45,8 @@ static bool check_timed_out(struct container *container, uint64_t now_ms)
 
     launch_abort_check(&container->check);
     container->kill_check_ms = now_ms + CHECK_END_MS;
-    return check_failed(
-        container, mem_format("the check took longer than its timeout of %u s", timeout_ms / 1000));
+    return check_failed(container, mem_format("the check took longer than its timeout of %g s",
+                                              timeout_ms / 1000.0));
 }
 
 static bool run_due_action(struct container *container, uint64_t now_ms)

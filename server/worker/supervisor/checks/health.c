@@ -5,12 +5,24 @@ enum {
     EARLY_MAX_MS = 5000, /* Docker's start interval. */
 };
 
+static uint64_t next_docker_ms(const struct health *health, uint64_t now_ms)
+{
+    const bool is_starting = !health->has_passed && now_ms < health->failures_count_from_ms;
+
+    return now_ms + (is_starting ? health->check->start_interval_ms : health->check->interval_ms);
+}
+
 void health_begin(struct health *health, const Supervise__HealthCheck *check, uint64_t now_ms)
 {
     *health = (struct health){.check = check};
     if (!check)
         return;
     health->state = STATE__HEALTH_STATE__HEALTH_UNKNOWN;
+    if (check->start_interval_ms) {
+        health->failures_count_from_ms = now_ms + check->start_period_ms;
+        health->due_ms = next_docker_ms(health, now_ms);
+        return;
+    }
     health->early_ms = EARLY_FIRST_MS;
     health->due_ms = now_ms + EARLY_FIRST_MS;
     health->failures_count_from_ms =
@@ -48,6 +60,8 @@ static uint64_t next_ms(struct health *health, uint64_t now_ms)
 {
     uint64_t early_ms = now_ms + health->early_ms;
 
+    if (health->check->start_interval_ms)
+        return next_docker_ms(health, now_ms);
     if (!is_early(health))
         return now_ms + health->check->interval_ms;
     health->early_ms = health->early_ms < EARLY_MAX_MS / 2 ? 2 * health->early_ms : EARLY_MAX_MS;
@@ -66,6 +80,7 @@ bool health_checked(struct health *health, bool success, uint64_t now_ms)
     health->checking = false;
     if (success) {
         health->failures = 0;
+        health->has_passed = true;
         health->state = STATE__HEALTH_STATE__HEALTH_HEALTHY;
     } else if (!is_early(health) && ++health->failures >= health->check->retries) {
         health->state = STATE__HEALTH_STATE__HEALTH_UNHEALTHY;

@@ -10,6 +10,10 @@
  * unless a check has succeeded. Cais also runs early checks after 100 ms, 200, 400 and so on, of
  * which only successes count. So a container is known to be healthy sooner, and is never UNHEALTHY
  * sooner than in ECS.
+ *
+ * A check with `start_interval_ms` has Docker's timing instead, without early checks: a database
+ * may pass its check while a temporary server sets it up. It runs at that interval while the start
+ * period lasts and no check has succeeded.
  */
 #pragma once
 
@@ -35,6 +39,7 @@ struct health {
     uint32_t early_ms;               /* Interval between early checks; doubles each time. */
     uint32_t failures;               /* Consecutive failures that count. */
     bool checking;
+    bool has_passed; /* A check has succeeded since the container started. */
 };
 
 /* Call when the container has started. Borrows check, which may be NULL. */

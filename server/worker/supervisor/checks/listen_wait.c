@@ -2,6 +2,7 @@
 
 #include <sys/param.h>
 
+#include "proto/task/docker_labels.h"
 #include "server/worker/runtime/ports.h"
 
 enum {
@@ -9,7 +10,8 @@ enum {
     /* With a declared port, while other tasks serve: giving up early would fail requests. */
     LONG_WAIT_MS = 60000,
     SHORT_WAIT_MS = 10000,
-    OTHER_PORTS_MS = 2000, /* From the first declared port that listens. */
+    UNCHECKED_WAIT_MS = 300000, /* Likewise, if no load balancer checks the port either. */
+    OTHER_PORTS_MS = 2000,      /* From the first declared port that listens. */
 };
 
 /* Count the single TCP port mappings that listen at `address`, or all if `listeners` is NULL. */
@@ -34,13 +36,32 @@ static size_t count_declared(const Supervise__Spec *spec, const struct listeners
     return count;
 }
 
+/* With Docker's rules, this wait is all that keeps a deployment from dropping requests: a health
+ * check may pass before the program listens. Without a virtual address it is unknown whether other
+ * tasks serve. */
+static uint64_t docker_timeout_of(const Worker__Assignment *assignment, bool is_checked)
+{
+    if (assignment->virtual_address_served)
+        return is_checked ? LONG_WAIT_MS : UNCHECKED_WAIT_MS;
+    return is_checked ? 0 : assignment->virtual_address ? SHORT_WAIT_MS : LONG_WAIT_MS;
+}
+
 static uint64_t timeout_of(const Supervise__Spec *spec)
 {
-    if (!*spec->runtime || !spec->assignment || !spec->assignment->virtual_address)
+    bool is_checked = false, has_docker_rules = false;
+
+    if (!*spec->runtime || !spec->assignment)
         return 0;
-    for (size_t i = 0; i < spec->n_containers; i++)
-        if (spec->containers[i]->essential && spec->containers[i]->health_check)
-            return 0;
+    for (size_t i = 0; i < spec->n_containers; i++) {
+        const Supervise__Container *container = spec->containers[i];
+
+        is_checked |= container->essential && container->health_check;
+        has_docker_rules |= container_label(container->definition, HEALTH_CHECK_LABEL) != NULL;
+    }
+    if (has_docker_rules && count_declared(spec, NULL, NULL) > 0)
+        return docker_timeout_of(spec->assignment, is_checked);
+    if (is_checked || !spec->assignment->virtual_address)
+        return 0;
     if (count_declared(spec, NULL, NULL) > 0)
         return spec->assignment->virtual_address_served ? LONG_WAIT_MS : SHORT_WAIT_MS;
     return spec->assignment->virtual_address_served ? SHORT_WAIT_MS : 0;
@@ -69,8 +90,9 @@ static uint64_t remaining_ms(const struct container *containers, const char *add
     scope(listeners_free) struct listeners *listeners = listeners_read(find_process(containers));
     size_t listening = count_declared(containers->task, listeners, address);
 
-    if (listeners_reach(listeners, address, PORT_ANY) &&
-        listening == count_declared(containers->task, NULL, NULL))
+    if (!listeners_reach(listeners, address, PORT_ANY))
+        return UNCHECKED_WAIT_MS;
+    if (listening == count_declared(containers->task, NULL, NULL))
         return 0;
     return listening > 0 ? OTHER_PORTS_MS : LONG_WAIT_MS;
 }

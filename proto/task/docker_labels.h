@@ -1,0 +1,44 @@
+/*
+ * Docker labels for settings that Docker has and ECS's container definitions lack. `cais compose`
+ * sets them, and workers act on them (docs/reference/containers.md). Pure.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/ecs.pb-c.h"
+#include "proto/state.pb-c.h"
+
+#define HEALTH_CHECK_LABEL "cais.health-check" /* See struct health_times. */
+#define STOP_SIGNAL_LABEL  "cais.stop-signal"
+#define GROUP_ADD_LABEL    "cais.group-add"  /* Names or numbers, separated by commas. */
+#define HOST_PORTS_LABEL   "cais.host-ports" /* "8080:80/tcp,53:53/udp", for awsvpc tasks. */
+
+#define DOCKER_LABELS_ATTRIBUTE "cais.docker-labels" /* Of workers that know these labels. */
+
+/* HEALTH_CHECK_LABEL gives a container Docker's rules for health checks. Its value lists any of
+ * these members, as in "interval_ms=500,retries=20". 0 stands for the image's value. */
+struct health_times {
+    uint32_t interval_ms, timeout_ms, retries, start_period_ms, start_interval_ms;
+};
+
+/* Return the label's value, borrowed, or NULL. `container` may be NULL. */
+const char *container_label(const Ecs__ContainerDefinition *container, const char *key);
+
+/* Return whether any container of the definition has the label. */
+bool definition_has_label(const Ecs__RegisterTaskDefinitionRequest *spec, const char *key);
+
+/* Return a static error message if one of these labels is invalid, or else NULL. */
+const char *docker_labels_problem(const Ecs__RegisterTaskDefinitionRequest *spec,
+                                  const Ecs__ContainerDefinition *container);
+
+/* Return false if `text` is invalid. */
+bool health_times_parse(const char *text, struct health_times *out);
+
+/* Return the number of a signal such as "SIGQUIT", "quit", "RTMIN+3" or "3", or else 0. */
+int signal_parse(const char *text);
+
+/* Set the ports and protocol of *out from the next entry of HOST_PORTS_LABEL, and advance *text,
+ * which may be NULL. Return false at the end, or at an invalid entry. */
+bool host_ports_next(const char **text, State__Binding *out);
