@@ -19,6 +19,7 @@ struct dead_socket {
     ino_t inode;
     union endpoint at, peer; /* The peer's port is 0 unless the socket is connected. */
     bool is_relayed;         /* From dead_sockets_add(). */
+    union endpoint called;   /* Likewise; its port is 0 if there is none. */
     bool is_accepted;
     bool has_power;
     uint32_t drops; /* Packets that it had dropped before the cut. */
@@ -95,9 +96,29 @@ static struct dead_socket *hold(struct dead_sockets *dead, size_t node, int fd)
     return socket;
 }
 
-void dead_sockets_add(struct dead_sockets *dead, size_t node, int fd)
+void dead_sockets_add(struct dead_sockets *dead, size_t node, int fd, const union endpoint *called)
 {
-    hold(dead, node, fd)->is_relayed = true;
+    struct dead_socket *socket = hold(dead, node, fd);
+
+    socket->is_relayed = true;
+    if (called)
+        socket->called = *called;
+}
+
+bool dead_sockets_called(const struct dead_sockets *dead, int caller, union endpoint *out)
+{
+    const union endpoint from = socket_name(caller), to = socket_peer(caller);
+
+    list_each (link, &dead->sockets) {
+        const struct dead_socket *socket = list_entry(link, struct dead_socket, link);
+
+        if (endpoint_port(&socket->called) != 0 && endpoint_equals(&socket->peer, &from) &&
+            endpoint_equals(&socket->at, &to)) {
+            *out = socket->called;
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool is_held(const struct dead_sockets *dead, ino_t inode)

@@ -25,8 +25,12 @@ struct dead_sockets *dead_sockets_new(uv_loop_t *loop);
 void dead_sockets_seize(struct dead_sockets *dead, size_t node, pid_t root);
 
 /* Hold the relay's own end of a connection to the node. Takes ownership of `fd`. Like a restarted
- * machine, it resets the connection only when the power is back and the peer has sent something. */
-void dead_sockets_add(struct dead_sockets *dead, size_t node, int fd);
+ * machine, it resets the connection only when the power is back and the peer has sent something.
+ * `called` is the address that the peer passed to connect(), or NULL if the node was the caller. */
+void dead_sockets_add(struct dead_sockets *dead, size_t node, int fd, const union endpoint *called);
+
+/* If `caller` is the other end of such a connection, find the address that it called. */
+bool dead_sockets_called(const struct dead_sockets *dead, int caller, union endpoint *out);
 
 /* The node's power has returned. */
 void dead_sockets_revive(struct dead_sockets *dead, size_t node);

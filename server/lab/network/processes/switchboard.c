@@ -404,7 +404,7 @@ bool switchboard_peer(const struct switchboard *board, int socket, union endpoin
             return true;
         }
     }
-    return false;
+    return dead_sockets_called(board->dead, socket, out);
 }
 
 /* ---- conditions */
@@ -436,7 +436,7 @@ static void bury_if_off(struct wire *wire)
         int fd = is_off(board, &pair->to) ? relay_detach(wire->relay, direction) : -1;
 
         if (fd >= 0)
-            dead_sockets_add(board->dead, pair->to.node, fd);
+            dead_sockets_add(board->dead, pair->to.node, fd, direction == 0 ? &wire->target : NULL);
     }
 }
 
