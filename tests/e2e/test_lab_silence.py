@@ -1,8 +1,10 @@
 """What peers observe of a lab's faults is what they observe of a real machine: the table in docs/reference/faults.md."""
 import contextlib
+import http.client
 import json
 import os
 import pathlib
+import select
 import shlex
 import shutil
 import socket
@@ -224,6 +226,41 @@ def test_a_load_balancer_node_without_root(without_root):
     *_, of_b = serve(lab, "web", port)
     with peers.LocalProbe() as shell:
         observe(lab, "power cut", by_commands("fail-zone b", "restore-zone b"), {"load balancer": (shell, (of_b, port))})
+
+
+HOLDS_POSTS = """
+import http.server, os, signal
+class Handler(http.server.SimpleHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    def do_POST(self):
+        print("holding", flush=True)
+        signal.pause()
+http.server.ThreadingHTTPServer((os.environ["HOST"], int(os.environ["PORT"])), Handler).serve_forever()
+"""
+
+
+@pytest.mark.slow
+def test_a_request_that_had_reached_the_dead_target_gets_502(without_root):
+    def reused_connection():
+        client = stack.enter_context(contextlib.closing(http.client.HTTPConnection(of_a, port, timeout=harness.HANG_S)))
+        client.request("HEAD", "/")
+        client.getresponse().read()
+        return client
+
+    def holders():
+        return [task for task in lab.tasks(service="holder") if "holding" in lab.run_cais("logs", task.id, "--dir", lab.directory).stdout]
+
+    lab, port = without_root[0], harness.free_port()
+    lab.cais("serve", "holder", "--count", "2", "--port", port, "--", "/usr/bin/python3", "-c", HOLDS_POSTS)
+    *_, of_a, _ = wait_until("both nodes listen", lambda: len(found := listeners(port)) == 4 and found)
+    with contextlib.ExitStack() as stack:
+        clients = [reused_connection() for _ in range(4)]
+        for client in clients:
+            client.request("POST", "/")
+        wait_until("both tasks hold a request", lambda: len(holders()) == 2)
+        with by_commands("fail-zone b", "restore-zone b")(lab):
+            (first, *_), _, _ = select.select([client.sock for client in clients], [], [], harness.FAILOVER_S)
+            assert first.recv(12) == b"HTTP/1.1 502"
 
 
 def test_a_dead_load_balancer_node_is_silent_and_its_shared_address_moves(fresh_lab):

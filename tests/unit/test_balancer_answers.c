@@ -22,6 +22,7 @@ TEST(a_session_shows_its_target_and_whether_that_has_accepted_it)
 
     ck_assert(session_read(&text, &row));
     ck_assert(row.listener == 3 && row.group == 7 && row.slot == 2 && !row.is_connecting);
+    ck_assert_int_eq(row.target_fd, 21);
     ck_assert(session_read(&text, &row));
     ck_assert(row.listener == 0 && row.group == 7 && row.slot == 4 && row.is_connecting);
     ck_assert(!session_read(&text, &row));

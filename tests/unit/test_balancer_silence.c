@@ -2,6 +2,9 @@
  * Test how a node treats a target that goes silent, as when its machine loses power.
  */
 #include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
 
 #include "proto/codec/message.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
@@ -207,8 +210,75 @@ TEST(a_reused_connection_to_a_lost_target_gets_502, .rows = 2)
         add_listener(lb_config, 2, PORT + 1, forward(lb_config->groups[0]));
     lb_config->groups[0]->targets[1]->is_on_lost_worker = true;
     serve(lb_config);
-    expect_response(&client, "09001HTTP/1.1 502 ");
+    loop_until(client.is_over || strstr(buffer_text(&client.answer), "</html>"));
+    ck_assert_ptr_nonnull(strstr(buffer_text(&client.answer), "09001HTTP/1.1 502 "));
+    client_close(&client);
     ck_assert_uint_eq(one.requests + two.requests, 2);
+}
+
+TEST(a_request_that_reached_a_lost_target_through_the_fallback_gets_502)
+{
+    struct client client;
+
+    serve(config_with("HTTP", ONE, 0));
+    set_silent(&one, true);
+    one.holds = true;
+    client_ask(&client, PORT, request_for("POST", "/", ""));
+    until_in_fallback(&client);
+    set_silent(&one, false);
+    loop_until(one.requests == 1);
+    serve(config_with("HTTP", 0, TWO));
+    expect_response(&client, "HTTP/1.1 502 ");
+    ck_assert_uint_eq(two.requests, 0);
+}
+
+static Balancer__Configuration *with_second_group(Balancer__Configuration *lb_config)
+{
+    Balancer__TargetGroup *group = add_group(lb_config, 2);
+
+    add_listener(lb_config, 2, PORT + 1, forward(group));
+    add_target(group, NOBODY, ONE);
+    return lb_config;
+}
+
+TEST(a_cut_spares_the_same_target_in_another_group)
+{
+    struct client cut, spared;
+
+    serve(with_second_group(config_with("HTTP", ONE, 0)));
+    loop_until(strstr(ask(PORT + 1, "/"), "09001"));
+    one.holds = true;
+    one.requests = 0;
+    client_ask(&cut, PORT, request_for("POST", "/", ""));
+    client_ask(&spared, PORT + 1, request_for("POST", "/", ""));
+    loop_until(one.requests == 2);
+    serve(with_second_group(config_with("HTTP", 0, TWO)));
+    expect_response(&cut, "HTTP/1.1 502 ");
+    one.holds = false;
+    expect_response(&spared, "\r\n\r\n09001");
+}
+
+/* What the client then gets depends on HAProxy's version. */
+TEST(an_agent_that_may_not_trace_haproxy_still_cuts_a_request)
+{
+    struct sock_filter denial[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_pidfd_getfd, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    const struct sock_fprog program = {ROWS(denial), denial};
+    struct client client;
+
+    serve(config_with("HTTP", ONE, 0));
+    ck_assert_int_eq(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), 0);
+    ck_assert_int_eq(prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program), 0);
+    one.holds = true;
+    client_ask(&client, PORT, request_for("POST", "/", ""));
+    loop_until(one.requests == 1);
+    serve(config_with("HTTP", 0, TWO));
+    expect_response(&client, "");
+    ck_assert_uint_eq(two.requests, 0);
 }
 
 TEST(a_reused_connection_gets_502_if_all_targets_refuse_and_503_without_targets)

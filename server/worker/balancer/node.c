@@ -406,6 +406,7 @@ void node_close(struct node *node)
     free(node->refused);
     node_refusals_fini(node);
     node_old_fini(node);
+    free(node->cuts.servers);
     node_udp_fini(node);
     node_guards_fini(&node->guards);
     node_clear_pending(node);

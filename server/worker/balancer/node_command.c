@@ -6,7 +6,6 @@
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
-#include "server/worker/balancer/haproxy/proxy_cut.h"
 #include "server/worker/balancer/haproxy/proxy_fallback.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/node_internal.h"
@@ -14,7 +13,7 @@
 enum {
     DRIFT_PAUSE_MS = 250,
     RETRY_SLACK_MS = 100, /* For HAProxy to act on a connect timeout. */
-    COMMANDS_PER_SLOT = 3,
+    COMMANDS_PER_SLOT = 2,
 };
 
 /* ---- sending commands */
@@ -187,10 +186,10 @@ static size_t count_open(const struct slots *slots)
     return count;
 }
 
-/* Return whether a closed slot may still have sessions that wait for the target to accept them.
- * These must not be cut: HAProxy is about to try them at another target. */
-static bool may_be_connecting(const struct slot *slot, uint64_t timeout_ms)
+bool node_may_be_connecting(const struct slot *slot, bool is_fallback)
 {
+    uint64_t timeout_ms = is_fallback ? FALLBACK_CONNECT_TIMEOUT_MS : TLS_CONNECT_TIMEOUT_MS;
+
     return slot->closed_ms && clock_steady_ms() < slot->closed_ms + timeout_ms + RETRY_SLACK_MS;
 }
 
@@ -199,7 +198,7 @@ static bool may_be_connecting(const struct slot *slot, uint64_t timeout_ms)
 static bool is_too_early(const struct slot *slot, enum slot_command command, enum may_end may_end,
                          size_t open_count)
 {
-    if (command == SLOT_CUT && may_be_connecting(slot, TLS_CONNECT_TIMEOUT_MS))
+    if (command == SLOT_CUT && node_may_be_connecting(slot, false))
         return true;
     if (slot->wanted.is_open || (command != SLOT_CLOSE && command != SLOT_CUT))
         return false;
@@ -212,11 +211,7 @@ static bool is_too_early(const struct slot *slot, enum slot_command command, enu
 static void add_slot_command(struct node *node, struct buffer *lines, const struct slots *slots,
                              size_t index, enum slot_command command)
 {
-    if (command == SLOT_CUT)
-        add_command(node, lines, mem_string(CUT_ANNOUNCEMENT),
-                    (struct pending_command){.expected = "", .command = command});
-    if (command != SLOT_CUT ||
-        !may_be_connecting(&slots->items[index], FALLBACK_CONNECT_TIMEOUT_MS))
+    if (command != SLOT_CUT || !node_may_be_connecting(&slots->items[index], true))
         add_command(node, lines, slot_text(command, 'f', slots, index),
                     (struct pending_command){.expected = "", .command = command});
     add_command(node, lines, slot_text(command, 'g', slots, index),
@@ -231,8 +226,9 @@ static void add_slot_command(struct node *node, struct buffer *lines, const stru
 }
 
 /* Add the next command for each slot of a group. A slot that is closed only to change its address
- * is reopened before the next one is closed, so that they are never all closed at once. */
-static void add_slots(struct node *node, struct buffer *lines, struct slots *slots,
+ * is reopened before the next one is closed, so that they are never all closed at once. HTTP
+ * sessions are left to node_cut(). */
+static void add_slots(struct node *node, struct buffer *lines, struct slots *slots, bool is_opaque,
                       enum may_end may_end)
 {
     size_t open_count = count_open(slots), before = node->pending_count;
@@ -246,7 +242,8 @@ static void add_slots(struct node *node, struct buffer *lines, struct slots *slo
         if ((is_moving && node->pending_count > before) ||
             node->pending_count + COMMANDS_PER_SLOT > MAX_PENDING_COMMANDS)
             return;
-        if (command == SLOT_IN_SYNC || is_too_early(slot, command, may_end, open_count))
+        if (command == SLOT_IN_SYNC || (command == SLOT_CUT && !is_opaque) ||
+            is_too_early(slot, command, may_end, open_count))
             continue;
         open_count -= command == SLOT_CLOSE;
         if (command == SLOT_OPEN) /* The slot may get requests before the response arrives. */
@@ -307,7 +304,8 @@ static bool change_slots(struct node *node, enum may_end may_end)
 
     node->is_direct = may_be_direct(node);
     for (size_t i = 0; i < node->configuration->n_groups; i++)
-        add_slots(node, &lines, &node->groups[i].slots, may_end);
+        add_slots(node, &lines, &node->groups[i].slots,
+                  protocol_is_opaque(node->configuration->groups[i]->protocol), may_end);
     if (node->pending_count > 0)
         send_batch(node, &lines);
     return node->pending_count > 0;

@@ -1,8 +1,8 @@
 /*
  * A node's state, shared by the files that implement it: node.c (lifecycle, configuration,
  * reports), node_turn.c (choosing the next step), node_command.c (runtime changes to HAProxy),
- * node_load.c (files, starts and reloads), node_old.c (replaced processes), node_guards.c (security
- * groups) and node_udp.c (the UDP relay).
+ * node_cut.c (ending sessions), node_load.c (files, starts and reloads), node_old.c (replaced
+ * processes), node_guards.c (security groups) and node_udp.c (the UDP relay).
  */
 #pragma once
 
@@ -50,16 +50,20 @@ struct deleted_listener {
     uint64_t until_ms; /* Its connections may continue until this time. */
 };
 
-/* Replaced processes, and the sessions to cut in them as of the last poll. */
+/* Replaced processes. */
 struct old_processes {
     size_t max_count; /* Beyond this many processes, one is terminated with its connections. */
-    /* Processes with sessions to cut that have not been queried yet. */
-    pid_t pids[MAX_OLD_WORKERS];
+    struct deleted_listener *deleted;
+    size_t deleted_count;
+};
+
+/* The sessions to cut one by one, as of the last poll. */
+struct cuts {
+    pid_t pids[MAX_OLD_WORKERS + 1]; /* Their processes that have not been queried yet. */
     size_t pid_count;
     struct polled_server *servers;
     size_t server_count;
-    struct deleted_listener *deleted;
-    size_t deleted_count;
+    uint64_t reset_ms; /* When a connection to a target was last reset. */
 };
 
 enum { MAX_PENDING_COMMANDS = 256 };
@@ -154,6 +158,7 @@ struct node {
     enum certificate_state *certificates;
     struct loading loading;
     struct old_processes old;
+    struct cuts cuts;
     struct node_udp udp;
     struct node_guards guards;
     struct refusal *refusals;
@@ -221,6 +226,18 @@ bool node_command(struct node *node);
 /* Free the records of the pending commands. */
 void node_clear_pending(struct node *node);
 
+/* Return whether a closed slot, or its twin in the fallback, may still have sessions that wait for
+ * the target to accept them. These must not be cut: HAProxy is about to try them at another. */
+bool node_may_be_connecting(const struct slot *slot, bool is_fallback);
+
+/* ---- node_cut.c */
+
+/* After a poll, find the sessions to cut. */
+void node_find_cuts(struct node *node, const struct poll_result *polled);
+
+/* Cut those sessions in the next process. Return false if no process is left. */
+bool node_cut(struct node *node);
+
 /* ---- node_load.c */
 
 /* Find out which listeners cannot be opened. */
@@ -253,12 +270,11 @@ void node_weight_done(struct node *node, const char *line);
 /* Record the listeners that `next` no longer has. */
 void node_record_deleted(struct node *node, const Balancer__Configuration *next);
 
-/* After a poll, find the sessions to cut, and terminate a replaced process if there are too
- * many. */
-void node_observe_old(struct node *node, const struct poll_result *polled);
+/* Return whether the listener was deleted, and its connections have had their time. */
+bool node_cuts_listener(const struct node *node, uint64_t seq);
 
-/* Cut those sessions in the next replaced process. Return false if no process is left. */
-bool node_cut_old(struct node *node);
+/* After a poll, terminate a replaced process if there are too many. */
+void node_limit_old(struct node *node, const struct poll_result *polled);
 
 void node_old_fini(struct node *node);
 

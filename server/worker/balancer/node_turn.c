@@ -80,8 +80,10 @@ static void on_polled(void *context, const struct poll_result *polled)
         node->was_polled = true;
         node_assign_targets(node);
     }
-    if (polled)
-        node_observe_old(node, polled);
+    if (polled) {
+        node_find_cuts(node, polled);
+        node_limit_old(node, polled);
+    }
     is_urgent = expects_change(node) || !node->processes.worker;
     node->next_poll_ms = now_ms + (is_urgent ? FAST_POLL_MS + took_ms * FAST_POLL_FACTOR
                                              : POLL_MS + took_ms * POLL_FACTOR);
@@ -214,7 +216,7 @@ void node_turn(struct node *node)
     else if (now_ms < node->paused_until_ms)
         sleep_until(node, now_ms, node->paused_until_ms);
     /* Commands are sent even while a load is in progress. */
-    else if (node_command(node) || node_cut_old(node))
+    else if (node_command(node) || node_cut(node))
         return;
     else if (node->loading.in_progress)
         sleep_until(node, now_ms, node->next_poll_ms);

@@ -276,15 +276,17 @@ bool stat_read(const char *text, const struct stat_reader *reader)
 
 /* ---- show sess */
 
-/* "scb=[N," has the state of the session's side towards the target, from HAProxy's enum sc_state.
- */
-static bool is_connecting(const char *line)
+/* "scb=[STATE,FLAGS,fd=N" describes the session's side towards the target. The state is from
+ * HAProxy's enum sc_state. */
+static void read_target_side(const char *line, struct session_row *row)
 {
     enum { SC_ST_RDY = 7 };
-    static const char before[] = " scb=[";
-    const char *at = strstr(line, before);
+    const char *at = strstr(line, " scb=[");
+    int state = SC_ST_RDY;
 
-    return at && number_prefix(at + strlen(before)) < SC_ST_RDY;
+    if (!at || sscanf(at, " scb=[%2d,%*[^,],fd=%9d", &state, &row->target_fd) < 2)
+        row->target_fd = -1;
+    row->is_connecting = state < SC_ST_RDY;
 }
 
 bool session_read(const char **text, struct session_row *out)
@@ -306,7 +308,7 @@ bool session_read(const char **text, struct session_row *out)
             row.group = 0;
         if (frontend != 'l')
             row.listener = 0;
-        row.is_connecting = is_connecting(line);
+        read_target_side(line, &row);
         *out = row;
         return true;
     }

@@ -76,6 +76,7 @@ struct session_row {
     uint64_t group;    /* `group` and `slot` identify the target; `group` is 0 if there is none. */
     size_t slot;
     bool is_connecting; /* The target has not accepted it, so it may still go to another. */
+    int target_fd;      /* The process's descriptor of the connection to the target, or -1. */
 };
 
 /* Read the next session row from *text, and advance *text past it. Return false at the end. */

@@ -1,6 +1,12 @@
 #include "server/worker/balancer/haproxy/proxy_cut.h"
 
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/socket.h>
+
+#include "server/net/address.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
+#include "storage/files/file.h"
 
 #define WITH_LUA(lines) ".if feature(LUA)\n" lines ".endif\n"
 
@@ -47,4 +53,25 @@ void proxy_cut_append_backend(struct buffer *out)
                                   "    tcp-response content accept if { status -m found }\n"
                                   "    tcp-response content lua.respond_if_cut\n"),
                          PROXY_FOREVER_S);
+}
+
+static bool is_connected_to(int fd, const struct server_row *server)
+{
+    struct sockaddr_storage peer;
+    char host[ADDRESS_TEXT];
+
+    return getpeername(fd, (struct sockaddr *)&peer, &(socklen_t){sizeof peer}) == 0 &&
+           strcmp(address_host(&peer, host), server->address) == 0 &&
+           address_port(&peer) == server->port;
+}
+
+/* Unlike shutdown(), this discards unsent data, which a returning target must not get. */
+bool proxy_cut_reset(pid_t pid, int fd, const struct server_row *server)
+{
+    const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+    scope(file_close) int process = pidfd_open(pid, 0);
+    scope(file_close) int copy = process < 0 ? -1 : pidfd_getfd(process, fd, 0);
+
+    return copy >= 0 && is_connected_to(copy, server) &&
+           connect(copy, &nowhere, sizeof nowhere) == 0;
 }
