@@ -99,6 +99,16 @@ static char *try_sample(void)
     return r < 0 ? mem_string(strerror(-r)) : problem;
 }
 
+/* The newest kernels do not let br_netfilter work in a user namespace either. */
+static const char *user_namespace_advice(void)
+{
+    if (!is_in_user_namespace() || kernel_avoids_rewriting())
+        return "";
+    return access("/sys/module/br_netfilter", F_OK) < 0
+               ? "; without real root also `modprobe br_netfilter`"
+               : "; it also needs real root here, because br_netfilter is loaded but inactive";
+}
+
 char *filter_impaired(void)
 {
     scope(text_free) char *problem = NULL;
@@ -113,7 +123,7 @@ char *filter_impaired(void)
     return mem_format(
         "packet filtering needs nftables 1.0.6, and a kernel with nf_tables for the families inet "
         "and bridge%s (%s)",
-        is_in_user_namespace() ? "; without real root also `modprobe br_netfilter`" : "", problem);
+        user_namespace_advice(), problem);
 }
 
 /* ---- netlink */
