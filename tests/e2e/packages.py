@@ -12,8 +12,8 @@ import sys
 import harness
 import machines
 
-NAMES = ("crun", "dbus", "firewalld", "haproxy", "iptables", "keepalived", "rclone", "restic", "rsync", "skopeo", "ufw", "wireguard-go",
-         "wireguard-tools")
+NAMES = ("chrony", "crun", "dbus", "firewalld", "haproxy", "iptables", "keepalived", "rclone", "restic", "rsync", "skopeo", "ufw",
+         "wireguard-go", "wireguard-tools")
 CACHE = pathlib.Path(os.environ.get("E2E_PACKAGES", harness.ROOT / "build/packages")).absolute()
 
 # Installing starts no daemon, as on a machine whose init does not know them.

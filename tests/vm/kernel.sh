@@ -17,6 +17,14 @@ fetch_kernel() { # root
     depmod -b "$kernel/usr" "$version"
 }
 
+# Prepare the packages that are already unpacked in $kernel. Newer ones have the image beside the modules.
+adopt_kernel() {
+    [[ ! -e $kernel/lib ]] || mv "$kernel/lib" "$kernel/usr/lib"
+    version=$(ls "$kernel/usr/lib/modules") || die "$kernel has no kernel"
+    [[ -e $kernel/boot/vmlinuz-$version ]] || install -D "$kernel/usr/lib/modules/$version/vmlinuz" "$kernel/boot/vmlinuz-$version"
+    depmod -b "$kernel/usr" "$version"
+}
+
 # Build an initrd with busybox, which loads these modules and then runs the commands.
 pack_initrd() { # commands module...
     local tree=$work/initrd commands=$1 file
