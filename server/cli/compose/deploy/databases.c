@@ -227,7 +227,7 @@ json_t *databases_remove(struct deploy *deploy, bool with_named)
             remove_instance(deploy, database.value);
         } else if (!plan_find(deploy->plan, service)) {
             json_array_append(kept, database.value);
-            project_note(project, service,
+            project_warn(project, service,
                          "keeps running as the DB instance %s, with its data; `down --volumes` "
                          "deletes it if the file has this service, unless it has "
                          "DeletionProtection",

@@ -40,7 +40,7 @@ static json_t *remove_obsolete(struct deploy *deploy, bool with_orphans)
             json_array_append(obsolete, actual.value);
         } else if (!planned) {
             json_array_append(orphans, actual.value);
-            project_note(deploy->project, actual.key,
+            project_warn(deploy->project, actual.key,
                          "is not in the file or its enabled profiles, and keeps running; "
                          "--remove-orphans removes it");
         }

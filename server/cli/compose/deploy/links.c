@@ -78,7 +78,7 @@ static void check_link(struct deploy *deploy, json_t *planned, const char *name)
         json_object_set_new(planned, "Egress",
                             json_pack("[O]", link_rule(project, port, group_id)));
     if (!project_failed(project) && text_equals(group_id, DEFAULT_GROUP_ID))
-        project_note(
+        project_warn(
             project, origin,
             "%s has only the default security group, so the service may reach port %lld of "
             "all members of that group",

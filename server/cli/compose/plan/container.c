@@ -33,7 +33,7 @@ static void plan_command(struct compose_plan *plan, struct plan_service *service
     else if (clears_entrypoint)
         refuse(plan, service->model, "entrypoint", "can be empty only if there is a command");
     else if (json_is_array(command) && !json_is_array(entrypoint))
-        note(plan, service->model, "command", "is empty, so the image's command is used");
+        warn(plan, service->model, "command", "is empty, so the image's command is used");
 }
 
 /* Replace those of Swarm's templates that are the same for all tasks, and refuse the others. */
@@ -236,7 +236,7 @@ static void plan_gpus(struct compose_plan *plan, struct plan_service *service)
             refuse(plan, device, "capabilities", "only gpu can be reserved");
         take_with_note(plan, device, "driver", "the worker's GPUs are used, whatever their driver");
         if (count < 1)
-            note(plan, device, "count", "each task gets one GPU");
+            warn(plan, device, "count", "each task gets one GPU");
         append_packed(service->container, "resourceRequirements", "{s:s, s:s}", "type", "GPU",
                       "value", pool_format(plan->project, "%lld", count < 1 ? 1 : count));
     }
@@ -310,7 +310,7 @@ static void plan_security(struct compose_plan *plan, struct plan_service *servic
                 append_packed(service->container, "dockerSecurityOptions", "s",
                               "no-new-privileges");
         } else if (text_ends_with(option, "unconfined") || text_ends_with(option, "disable")) {
-            note(plan, item, NULL,
+            warn(plan, item, NULL,
                  "the default seccomp profile and masked paths apply, and no AppArmor or SELinux");
         } else {
             refuse(plan, item, NULL, "%s cannot be enforced: only no-new-privileges can", option);
@@ -353,10 +353,11 @@ static void plan_logging(struct compose_plan *plan, struct plan_service *service
 
 void plan_container(struct compose_plan *plan, struct plan_service *service)
 {
+    static const char pids[] = "a container may have 2,048 processes and threads";
     static const struct {
         const char *key;
         const char *member; /* Gets the value as it is. */
-        const char *instead;
+        const char *instead, *warning;
         plan_step *run;
     } rows[] = {
         {"privileged", .member = "privileged"},
@@ -367,9 +368,8 @@ void plan_container(struct compose_plan *plan, struct plan_service *service)
         {"working_dir", .member = "workingDirectory"},
         {"attach", .instead = "`up` never shows output; `cais compose logs` does"},
         {"develop", .instead = "files are not watched; `up --build` deploys changes"},
-        {"pids_limit", .instead = "a container may have 2,048 processes and threads"},
-        {"deploy.resources.limits.pids",
-         .instead = "a container may have 2,048 processes and threads"},
+        {"pids_limit", .warning = pids},
+        {"deploy.resources.limits.pids", .warning = pids},
         {"stop_signal", .run = plan_stop_signal},
         {"group_add", .run = plan_groups},
         {"command", .run = plan_command},
@@ -396,6 +396,8 @@ void plan_container(struct compose_plan *plan, struct plan_service *service)
                             take(plan, service->model, rows[i].key));
         else if (rows[i].instead)
             take_with_note(plan, service->model, rows[i].key, rows[i].instead);
+        else if (rows[i].warning)
+            take_with_warning(plan, service->model, rows[i].key, rows[i].warning);
         else
             rows[i].run(plan, service);
         plan_validate(plan, service, rows[i].key);

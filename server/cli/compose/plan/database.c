@@ -107,7 +107,7 @@ static void check_environment(struct compose_plan *plan, struct plan_service *se
             (text_equals(name, "PGPORT") && !text_equals(value, "5432")))
             refuse(plan, variable.object, name, REMOVE, name);
         else if (!text_starts_with(name, "POSTGRES_") && !text_equals(name, "PGDATA"))
-            note(plan, variable.object, name, "is set only while the database is created");
+            warn(plan, variable.object, name, "is set only while the database is created");
     }
 }
 
@@ -202,7 +202,7 @@ static void check_mount(struct compose_plan *plan, struct plan_service *service,
     if (is_data && volume && text_at(mount, "source"))
         take_data_volume(plan, service, mount, volume);
     else if (!is_data && !volume && text_equals(text_at(mount, "type"), "bind"))
-        note(plan, mount, NULL, "%s is mounted only while the database is created", target);
+        warn(plan, mount, NULL, "%s is mounted only while the database is created", target);
     else
         refuse(plan, mount, NULL,
                "a replicated database can mount only the project's files, and a named volume for "

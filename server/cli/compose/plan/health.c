@@ -37,7 +37,7 @@ static void plan_ecs_check(struct compose_plan *plan, struct plan_service *servi
 
     if (plan->is_legacy && (ecs_interval != interval || ecs_timeout != timeout ||
                             ecs_retries != retries || ecs_start != start))
-        note(plan, check, NULL,
+        warn(plan, check, NULL,
              "to fit ECS's ranges, uses interval %ds, timeout %ds, retries %d and start_period %ds",
              ecs_interval, ecs_timeout, ecs_retries, ecs_start);
     json_object_set_new(service->container, "healthCheck",

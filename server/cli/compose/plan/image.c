@@ -42,8 +42,8 @@ static void add_build_options(struct compose_plan *plan, json_t *build, json_t *
     }
     take_with_note(plan, build, "cache_from", "only the builder's local cache is used");
     take_with_note(plan, build, "cache_to", "only the builder's local cache is used");
-    take_with_note(plan, build, "platforms",
-                   "the image is built for the service's platform, or else this machine's");
+    take_with_warning(plan, build, "platforms",
+                      "the image is built for the service's platform, or else this machine's");
 }
 
 static void add_build_secrets(struct compose_plan *plan, json_t *build, json_t *image)

@@ -121,14 +121,14 @@ static void add_host_path(struct compose_plan *plan, struct plan_service *servic
     add_mount(service, volume, mount);
     service->writes_data |= !value_at(mount, "read_only");
     if (!plan->is_lab)
-        note(plan, mount, NULL, "%s is a path on the worker, not on this machine", path);
+        warn(plan, mount, NULL, "%s is a path on the worker, not on this machine", path);
 }
 
 static void add_tmpfs(struct compose_plan *plan, struct plan_service *service, json_t *mount,
                       const char *target, json_t *size_mib, json_t *options)
 {
     if (!size_mib)
-        note(plan, mount, NULL, "%s may hold %d MiB, unless you give a size", target,
+        warn(plan, mount, NULL, "%s may hold %d MiB, unless you give a size", target,
              DEFAULT_TMPFS_MIB);
     append_packed(ensure_object(service->container, "linuxParameters"), "tmpfs", "{s:s, s:I, s:O}",
                   "containerPath", target, "size",
@@ -189,7 +189,7 @@ static bool is_written(const struct compose_plan *plan, const char *path)
 static void add_empty_directory(struct compose_plan *plan, struct plan_service *service,
                                 const char *path, json_t *mount)
 {
-    note(plan, mount, NULL, "%s is missing or empty, so an empty directory is mounted", path);
+    warn(plan, mount, NULL, "%s is missing or empty, so an empty directory is mounted", path);
     add_tmpfs(plan, service, mount, text_at(mount, "target"), pool_pack(plan->project, "i", 1),
               pool_pack(plan->project, "[s]", "ro"));
 }
@@ -386,7 +386,7 @@ static void plan_volume(struct compose_plan *plan, struct plan_service *service,
         volume ? plan_safe_name(plan->project, take_text(plan, volume, "name")) : NULL;
     const bool is_plugin = driver && strcmp(driver, "local") != 0;
 
-    take_with_note(plan, mount, "volume.nocopy", "a new volume is filled from the image");
+    take_with_warning(plan, mount, "volume.nocopy", "a new volume is filled from the image");
     take_with_note(plan, volume, "labels", "these labels are not stored");
     if (take_flag(plan, volume, "external"))
         set_text(plan->external_volumes, name, origin_at(plan, volume, NULL));
@@ -394,7 +394,7 @@ static void plan_volume(struct compose_plan *plan, struct plan_service *service,
         plan_anonymous(plan, service, mount);
     } else if (is_plugin && json_object_size(options) == 1 && take(plan, options, "size")) {
         /* Such a plugin only creates a disk. Other options may name data that exists. */
-        note(plan, volume, "driver",
+        warn(plan, volume, "driver",
              "%s is not used, nor any data that it has: %s is created on one worker, stays there, "
              "and has no size limit",
              driver, name);

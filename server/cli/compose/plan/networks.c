@@ -48,7 +48,7 @@ static void take_network_settings(struct compose_plan *plan, json_t *network)
                    "the network is a security group, and has no such options");
     take_with_note(plan, network, "labels", "these labels are not stored");
     if (take_flag(plan, network, "enable_ipv6"))
-        note(plan, network, "enable_ipv6", "services reach each other by IPv4");
+        warn(plan, network, "enable_ipv6", "services reach each other by IPv4");
     if (json_object_size(value_at(network, "ipam")) > 0)
         take_with_note(plan, network, "ipam",
                        "tasks get their workers' addresses, from 10.64.0.0/10");
@@ -84,8 +84,8 @@ static void plan_resolver(struct compose_plan *plan, struct plan_service *servic
         json_array_append_new(domains, json_string(plan_domain(plan->project)));
     json_array_extend(domains, take(plan, model, "dns_search"));
     if (plan->service_count > 1 && value_at(model, "networks"))
-        take_with_note(plan, model, "dns",
-                       "the worker's DNS servers are used, so that services find each other");
+        take_with_warning(plan, model, "dns",
+                          "the worker's DNS servers are used, so that services find each other");
     else
         json_object_set(service->container, "dnsServers", take(plan, model, "dns"));
     plan_validate(plan, service, "dns");
@@ -156,7 +156,7 @@ static void take_fixed_address(struct compose_plan *plan, const struct plan_serv
                "name",
                json_string_value(address));
     else
-        note(plan, attachment, "ipv4_address",
+        warn(plan, attachment, "ipv4_address",
              "nothing responds at %s, which no other key uses; images and mounted files must use "
              "the name %s",
              json_string_value(address), service->name);
@@ -243,7 +243,7 @@ static json_t *plan_aliases(struct compose_plan *plan, struct plan_service *serv
                 refuse(plan, alias, NULL, "must be a DNS name that no other service has");
     for (const char *const *key = (const char *[]){"container_name", "hostname", NULL}; *key; key++)
         if (take(plan, model, *key) && !add_own_alias(plan, service, text_at(model, *key), names))
-            note(plan, model, *key, "others reach this service only as %s", service->name);
+            warn(plan, model, *key, "others reach this service only as %s", service->name);
     /* Its name in a Swarm stack. */
     add_own_alias(plan, service, pool_format(project, "%s_%s", project->name, service->name),
                   names);
@@ -320,10 +320,11 @@ void plan_names(struct compose_plan *plan, struct plan_service *service)
     if (service->is_job && value_at(model, "networks")) /* It resolves the names of others. */
         label_names(plan, service, pool_pack(project, "{s:b}", service->ecs_name, true));
     if (service->is_job || !value_at(model, "networks")) {
-        take_with_note(plan, model, "container_name", "others cannot reach this service by name");
+        take_with_warning(plan, model, "container_name",
+                          "others cannot reach this service by name");
         foreach_member (network, value_at(model, "networks"))
-            take_with_note(plan, network.value, "aliases",
-                           "others cannot reach this service by name");
+            take_with_warning(plan, network.value, "aliases",
+                              "others cannot reach this service by name");
         return;
     }
     if (!discovery_name_is_valid(service->name))

@@ -111,7 +111,7 @@ static bool may_publish(struct compose_plan *plan, json_t *port)
     }
     if (plan->is_lab)
         return true;
-    note(plan, port, "host_ip",
+    warn(plan, port, "host_ip",
          "port %lld is not published, because other machines could reach it; remove %s to "
          "allow that",
          reply_number(port, "target"), address);
@@ -149,7 +149,7 @@ static const char *take_protocol(struct compose_plan *plan, json_t *port)
         refuse(plan, port, "protocol", "must be tcp or udp");
     if (application && strcasecmp(application, "http") == 0 && strcmp(protocol, "TCP") == 0 &&
         !is_on_host(plan, port)) {
-        note(plan, port, "app_protocol", "tasks must respond to %sany request within 60 s",
+        warn(plan, port, "app_protocol", "tasks must respond to %sany request within 60 s",
              plan->is_legacy ? "GET / with a status below 500, and to " : "");
         return "HTTP";
     }
@@ -202,7 +202,7 @@ static void collect_port(struct compose_plan *plan, struct plan_service *service
         return;
     }
     if (!text_equals(text_at(port, "mode"), "ingress"))
-        note(plan, port, "mode",
+        warn(plan, port, "mode",
              "the port is published by the load balancer, which hides the clients' addresses");
     if (json_object_get(plan->resources[KIND_LISTENER], name) ||
         (listener && !json_equal(value_at(listener, "port.target"), value_at(port, "target"))))
@@ -280,7 +280,7 @@ static void collect_ports(struct compose_plan *plan, struct plan_service *servic
         if (count > ports_max(plan))
             take_all(plan, port, NULL); /* plan_target_group() refuses the service. */
         else if (count == ports_max(plan) && !numbered)
-            note(plan, take_all(plan, port, NULL), NULL,
+            warn(plan, take_all(plan, port, NULL), NULL,
                  "only other services reach port %lld, because a service may publish %zu ports",
                  reply_number(port, "target"), ports_max(plan));
         else
@@ -295,9 +295,9 @@ void plan_ports(struct compose_plan *plan, struct plan_service *service)
 
     take(plan, service->model, "expose"); /* As in Docker, all ports are open within a network. */
     if (service->is_job || !value_at(service->request, "networkConfiguration")) {
-        take_with_note(plan, service->model, "ports",
-                       service->is_job ? "a service that runs once publishes no ports"
-                                       : "has no effect with this network_mode, as in Docker");
+        take_with_warning(plan, service->model, "ports",
+                          service->is_job ? "a service that runs once publishes no ports"
+                                          : "has no effect with this network_mode, as in Docker");
         return;
     }
     if (check_port != 0) /* The virtual address waits for it. */

@@ -49,15 +49,15 @@ static void plan_legacy_restarts(struct compose_plan *plan, struct plan_service 
         note(plan, model, key, "%s runs once; if it fails, the next `up` runs it again",
              service->name);
     else if (service->is_job && policy && !is_awaited(plan, service, true))
-        note(plan, model, key,
+        warn(plan, model, key,
              "%s runs once, and `up` waits for its end; remove this key if it is a server",
              service->name);
     else if (!service->is_job && policy && !text_in_list(policy, endless))
-        note(plan, model, key, "%s is restarted whenever it ends, even with exit code 0",
+        warn(plan, model, key, "%s is restarted whenever it ends, even with exit code 0",
              service->name);
     foreach_member (setting, swarm)
         if (strcmp(setting.key, "condition") != 0)
-            note(plan, swarm, setting.key,
+            warn(plan, swarm, setting.key,
                  "a service's tasks are restarted within seconds, without limit");
 }
 
@@ -128,12 +128,12 @@ static void plan_dependencies(struct compose_plan *plan, struct plan_service *se
         if (plan->is_legacy && other && !other->database &&
             text_equals(condition, "service_healthy") &&
             !value_at(other->model, "healthcheck.test"))
-            note(plan, dependency.value, "condition",
+            warn(plan, dependency.value, "condition",
                  "%s has no healthcheck.test, and its image's is not run: this waits until its "
                  "deployment is complete",
                  other->name);
         if (!take_flag(plan, dependency.value, "required") && other)
-            note(plan, dependency.value, "required",
+            warn(plan, dependency.value, "required",
                  "%s is enabled, so `up` waits for it, and fails if it does", other->name);
         if (take(plan, dependency.value, "restart"))
             note(plan, dependency.value, "restart",
@@ -191,7 +191,7 @@ void plan_rollout(struct compose_plan *plan, struct plan_service *service)
     if (service->is_daemon && text_equals(order, "start-first"))
         note(plan, update, "order", "a global service stops its old tasks first");
     else if (service->writes_data && (!stops_first || has_several))
-        note(plan, service->model, "volumes",
+        warn(plan, service->model, "volumes",
              "several tasks write to the same data at once%s, which would corrupt a database",
              has_several ? "" : " during an update");
     take_with_note(

@@ -192,7 +192,7 @@ static void plan_labels(struct compose_plan *plan, struct plan_service *service,
         return;
     }
     if (find_label(labels, "traefik.*") && !find_label(labels, ROUTERS "*.rule"))
-        note(plan, labels, NULL,
+        warn(plan, labels, NULL,
              "no requests are routed here, because no label has a router's rule");
     foreach_member (label, labels) {
         const bool is_rule = matches(label.key, ROUTERS "*.rule");

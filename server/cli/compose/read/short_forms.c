@@ -172,7 +172,7 @@ json_t *parse_command(struct project *project, const char *origin, const char *t
         if (!end)
             return project_error(project, origin, "a quote or backslash is incomplete");
         if (end == text || (*end == '>' && isdigit((unsigned char)*text))) {
-            project_note(project, origin,
+            project_warn(project, origin,
                          "no shell runs the command, so as in Docker it ends before \"%.20s\"; "
                          "use sh -c '...'",
                          text);

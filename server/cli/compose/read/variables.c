@@ -69,7 +69,7 @@ static void substitute(struct interpolation *in, const char *expression, int dep
     else if (*sign == '?')
         project_error(in->project, in->origin, "the variable %s must be set: %s", name, sign + 1);
     else if (!*sign)
-        project_note(in->project, in->origin, "the variable %s is not set, and counts as empty",
+        project_warn(in->project, in->origin, "the variable %s is not set, and counts as empty",
                      name);
 }
 
