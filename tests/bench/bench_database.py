@@ -67,7 +67,7 @@ def pauses(site, rounds):
 
 
 def as_postgres(program, *words):
-    return "setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", rds_members.PROGRAMS / program, *words
+    return "setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", "HOME=/", rds_members.PROGRAMS / program, *words
 
 
 def start_peer(primary, standbys, settings):
@@ -82,7 +82,7 @@ def start_peer(primary, standbys, settings):
     options = [f"--{name}={value}" for name, value in settings.items()] + [
         "-D", PEER_DATA, "-h", "*", "-p", PEER_PORT, "-k", PEER_DATA, "--ssl=on", "--synchronous_standby_names=ANY 1 (*)"]
     primary.daemon(f"{primary}-peer", *as_postgres("postgres", *options))
-    source = f"host={primary.address} port={PEER_PORT} user={USER}"
+    source = f"host={primary.address} port={PEER_PORT} user={USER} sslmode=require"
     for machine in standbys:
         harness.wait_until("the peer is copied", lambda machine=machine: machine.run(
             *as_postgres("pg_basebackup", "-d", source, "-D", PEER_DATA, "-c", "fast", "-R"), check=False).returncode == 0)

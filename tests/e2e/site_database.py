@@ -137,8 +137,8 @@ class Site(site_cluster.Site):
     def create(self, name):
         """Return the seconds until it is available."""
         began = time.monotonic()
-        self.client("rds").create_db_instance(DBInstanceIdentifier=name, Engine="postgres", DBInstanceClass="db.t3.micro", MultiAZ=True,
-                                              MasterUsername=USER, MasterUserPassword=PASSWORD, BackupRetentionPeriod=0)
+        self.client("rds").create_db_instance(DBInstanceIdentifier=name, Engine="postgres", EngineVersion="15", DBInstanceClass="db.t3.micro",
+                                              MultiAZ=True, MasterUsername=USER, MasterUserPassword=PASSWORD, BackupRetentionPeriod=0)
         wait_for(f"{name} is available", lambda: self.instance(name)["DBInstanceStatus"], "available")
         return time.monotonic() - began
 

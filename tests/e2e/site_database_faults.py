@@ -5,6 +5,7 @@ Where two members can still reach each other and a majority of managers, commits
 import contextlib
 import os
 import pathlib
+import re
 import signal
 import time
 
@@ -13,6 +14,7 @@ import harness
 import machines
 import site_database
 import site_faults
+from site_cluster import wait_for
 from site_database import INSTANCE, POSTMASTER, PRIMARY, SERVER, processes
 
 ROLES = ("primary", "primary", "standby", "leader")
@@ -148,10 +150,11 @@ def lost_majority(site, machine, seconds):
         each.unit("manager").start()
 
 
-def switchover(site, *_):
-    old = site.having("primary")
-    site.client("rds").reboot_db_instance(DBInstanceIdentifier=INSTANCE, ForceFailover=True)
-    harness.wait_until("another member is the primary", lambda: site.having("primary") is not old, bound=site_database.RECOVERY_S)
+def full_disk(site, machine, seconds):
+    """It fills up at once, so there is no time for a switchover. The machine's manager and worker have that disk too."""
+    with machine.full_disk():
+        time.sleep(seconds)
+        site.writers.wait_writing(site.others(machine))
 
 
 def reboot(site, machine, seconds):
@@ -159,6 +162,66 @@ def reboot(site, machine, seconds):
     site.writers.wait_writing()
     time.sleep(seconds)
     machine.power_on()
+
+
+# ---- events that are announced, so that the primary hands over first
+
+
+def elections(site):
+    """Return the orders with which the managers have begun a term."""
+    return {order for machine in site.machines.values()
+            for order in re.findall(r'databases.decided .*order="(term=\d+ primary=none[^"]*)"', machine.unit("manager").log())}
+
+
+@contextlib.contextmanager
+def switching_over(site):
+    """Yield the primary's machine. Another must then become the primary, and by a switchover, whose order names the old one."""
+    old, earlier = site.having("primary"), elections(site)
+    yield old
+    harness.wait_until("another member is the primary", lambda: site.having("primary") is not old, bound=site_database.RECOVERY_S)
+    orders = elections(site) - earlier
+    assert orders and all(" from=" in order for order in orders), orders
+
+
+def switchover(site, *_):
+    with switching_over(site):
+        site.client("rds").reboot_db_instance(DBInstanceIdentifier=INSTANCE, ForceFailover=True)
+
+
+def planned_reboot(site, *_):
+    with switching_over(site) as primary:
+        primary.shut_down()
+    primary.power_on()
+
+
+def drain(site, *_):
+    with switching_over(site) as primary:
+        site.cais(f"workers drain {primary}")
+    site.cais(f"workers activate {primary}")
+
+
+def nearly_full_disk(site, _, percent):
+    with contextlib.ExitStack() as stack, switching_over(site) as primary:
+        stack.enter_context(primary.full_disk(percent))
+
+
+def minor_upgrade(site, _, version):
+    with switching_over(site):
+        site.client("rds").modify_db_instance(DBInstanceIdentifier=INSTANCE, EngineVersion=version, ApplyImmediately=True)
+
+
+def new_parameter_group(site, _, name):
+    rds = site.client("rds")
+    rds.create_db_parameter_group(DBParameterGroupName=name, DBParameterGroupFamily="postgres15", Description=name)
+    rds.modify_db_parameter_group(DBParameterGroupName=name, Parameters=[
+        {"ParameterName": "max_connections", "ParameterValue": "42", "ApplyMethod": "pending-reboot"}])
+    with switching_over(site):
+        rds.modify_db_instance(DBInstanceIdentifier=INSTANCE, DBParameterGroupName=name, ApplyImmediately=True)
+        wait_for("it is available", lambda: site.instance()["DBInstanceStatus"], "available")
+        rds.reboot_db_instance(DBInstanceIdentifier=INSTANCE)
+
+
+# ---- a machine that is lost for good
 
 
 def replace(site, machine, _):
@@ -172,4 +235,5 @@ def replace(site, machine, _):
 
 KINDS = {power_cut: (0, 5), second_power_cut: (0, 0.3, 0.6, 0.9, 1.2, 1.5, 2.1, 3), lagging_successor: (0, 3), site_faults.blackout: (0, 3),
          isolate: (0, 5), pause: (0, 5), one_way_cut: ("out", "in", "one"), frozen_engine: (0, 5), crashed_engine: (0,), dead_agent: (1, 8),
-         lost_majority: (1, 5), switchover: (0,), reboot: (0,), site_faults.packet_loss: (5, 20), site_faults.activate_workers: (0,)}
+         lost_majority: (1, 5), switchover: (0,), reboot: (0,), full_disk: (5, 15),
+         site_faults.packet_loss: (5, 20), site_faults.activate_workers: (0,)}

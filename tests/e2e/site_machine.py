@@ -123,7 +123,7 @@ class SiteMachine(machines.Machine):
         machines.run("nft", f"delete table bridge loss{self.number}")
 
     @contextlib.contextmanager
-    def full_disk(self):
+    def full_disk(self, percent=100):
         faults.note()
         ballast = self.disk() / "ballast"
         with open(ballast, "wb") as file:
@@ -134,6 +134,7 @@ class SiteMachine(machines.Machine):
                 except OSError as error:
                     assert error.errno == errno.ENOSPC, error
                     size //= 2
+            file.truncate(os.fstat(file.fileno()).st_size - DISK_BYTES * (100 - percent) // 100)
         yield
         ballast.unlink()
 

@@ -20,6 +20,13 @@ SHORT = [
     Fault(kinds.lost_majority, "primary", 1),
     Fault(kinds.switchover, "primary", 0),
 ]
+PLANNED = [
+    Fault(kinds.nearly_full_disk, "primary", 93),
+    Fault(kinds.drain, "primary", 0),
+    Fault(kinds.planned_reboot, "primary", 0),
+    Fault(kinds.minor_upgrade, "primary", "15.1"),
+    Fault(kinds.new_parameter_group, "primary", "small"),
+]
 
 
 @pytest.fixture
@@ -30,6 +37,11 @@ def site(tmp_path):
 
 def test_the_short_series(site):
     site_faults.play(site, SHORT, "the short series")
+
+
+@pytest.mark.slow
+def test_planned_events_cause_a_switchover(site):
+    site_faults.play(site, PLANNED, "the planned events")
 
 
 @pytest.mark.slow
