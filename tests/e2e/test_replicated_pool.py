@@ -19,6 +19,15 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(replicated_pool.missing() is 
 INJECTS_FAULTS = True
 SCRIPT = "/usr/share/cais/gluster-pool"
 GLUSTERD_PORT = 24007
+LOCKER = """
+import fcntl, itertools, signal
+with open("/mnt/pool/locked", "w") as file:
+    for count in itertools.count():
+        signal.alarm(2)
+        fcntl.lockf(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        if count == 0:
+            print("locked")
+"""
 
 
 @pytest.fixture
@@ -32,6 +41,20 @@ def test_no_acknowledged_write_is_lost_in_a_series_of_power_cuts(site):
     for number, cut in enumerate(replicated_pool.seeded(seed, int(os.environ.get("E2E_FAULTS", "30"))), 1):
         print(f"{number} of CAIS_SEED={seed}: {cut}", end=": ", flush=True)
         print(*site.cut(cut), sep=", ", flush=True)
+
+
+def test_a_process_that_is_killed_in_a_call_for_a_lock_does_not_hang_the_pool(site):
+    """That deadlocks the GlusterFS client, if the last replica is silent meanwhile."""
+    last = site.machines["c"]
+    machine = next(each for each in map(site.running, site.writers) if each is not last)
+    locker = machine.daemon("locker", "python3", "-uc", LOCKER)
+    harness.wait_until("it takes its lock", locker.log)
+    last.cut_power()
+    harness.wait_until("the killed process has ended", lambda: not locker.runs())
+    harness.wait_until("the cause is logged", lambda: "has deadlocked" in machine.file("/var/log/gluster-pool.log").read_text())
+    site.assert_nothing_is_lost()
+    last.power_on()
+    site.wait_until_whole()
 
 
 def test_a_replaced_machine_gets_all_files(site):
