@@ -9,21 +9,10 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/task_network.h"
 
-const char *container_label(const Ecs__ContainerDefinition *container, const char *key)
-{
-    for (size_t i = 0; container && i < container->n_docker_labels; i++) {
-        const Ecs__MapEntry *label = container->docker_labels[i];
-
-        if (text_equals(label->key, key))
-            return label->value ? label->value : "";
-    }
-    return NULL;
-}
-
 bool definition_has_label(const Ecs__RegisterTaskDefinitionRequest *spec, const char *key)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++)
-        if (container_label(spec->container_definitions[i], key))
+        if (docker_label(spec->container_definitions[i], key))
             return true;
     return false;
 }
@@ -129,7 +118,7 @@ static bool are_host_ports_valid(const Ecs__RegisterTaskDefinitionRequest *spec)
     size_t count = 0;
 
     for (size_t c = 0; c < spec->n_container_definitions; c++) {
-        const char *text = container_label(spec->container_definitions[c], HOST_PORTS_LABEL);
+        const char *text = docker_label(spec->container_definitions[c], HOST_PORTS_LABEL);
 
         for (; count < LIMIT_PORT_MAPPINGS && host_ports_next(&text, &all[count]); count++)
             for (size_t i = 0; i < count; i++)
@@ -144,9 +133,9 @@ static bool are_host_ports_valid(const Ecs__RegisterTaskDefinitionRequest *spec)
 const char *docker_labels_problem(const Ecs__RegisterTaskDefinitionRequest *spec,
                                   const Ecs__ContainerDefinition *container)
 {
-    const char *times = container_label(container, HEALTH_CHECK_LABEL),
-               *stop_signal = container_label(container, STOP_SIGNAL_LABEL),
-               *ports = container_label(container, HOST_PORTS_LABEL);
+    const char *times = docker_label(container, HEALTH_CHECK_LABEL),
+               *stop_signal = docker_label(container, STOP_SIGNAL_LABEL),
+               *ports = docker_label(container, HOST_PORTS_LABEL);
 
     if (times && !health_times_parse(times, &(struct health_times){0}))
         return "The docker label " HEALTH_CHECK_LABEL " must list NAME=NUMBER for interval_ms, "

@@ -9,6 +9,7 @@
 
 #include "proto/ecs.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "proto/task/docker_label.h"
 
 #define HEALTH_CHECK_LABEL "cais.health-check" /* See struct health_times. */
 #define STOP_SIGNAL_LABEL  "cais.stop-signal"
@@ -22,9 +23,6 @@
 struct health_times {
     uint32_t interval_ms, timeout_ms, retries, start_period_ms, start_interval_ms;
 };
-
-/* Return the label's value, borrowed, or NULL. `container` may be NULL. */
-const char *container_label(const Ecs__ContainerDefinition *container, const char *key);
 
 /* Return whether any container of the definition has the label. */
 bool definition_has_label(const Ecs__RegisterTaskDefinitionRequest *spec, const char *key);

@@ -177,7 +177,7 @@ size_t task_definition_host_ports(const Ecs__RegisterTaskDefinitionRequest *spec
     *out = NULL;
     for (size_t i = 0; i < spec->n_container_definitions; i++) {
         const Ecs__ContainerDefinition *container = spec->container_definitions[i];
-        const char *label = container_label(container, HOST_PORTS_LABEL);
+        const char *label = docker_label(container, HOST_PORTS_LABEL);
 
         if (task_has_address(spec)) { /* Its mapped ports are on its own address. */
             for (State__Binding binding; host_ports_next(&label, &binding);)

@@ -133,7 +133,7 @@ static char *bind_port(struct binder *binder, const Ecs__PortMapping *mapping,
 static char *bind_host_ports(struct binder *binder, const Ecs__ContainerDefinition *definition,
                              Supervise__ContainerNetwork *container)
 {
-    const char *label = container_label(definition, HOST_PORTS_LABEL);
+    const char *label = docker_label(definition, HOST_PORTS_LABEL);
     State__Binding binding = STATE__BINDING__INIT;
 
     binding.address = (char *)binder->request->address;

@@ -20,7 +20,7 @@ bool docker_check_is_wanted(const Supervise__Container *container)
 {
     const bool is_disabled = container->definition->health_check && !container->health_check;
 
-    return !is_disabled && container_label(container->definition, HEALTH_CHECK_LABEL);
+    return !is_disabled && docker_label(container->definition, HEALTH_CHECK_LABEL);
 }
 
 /* Return a check with the image's command, or NULL if it has none. The caller frees the result. */
@@ -63,7 +63,7 @@ void docker_check_apply(Supervise__Container *container, const json_t *of_image)
         check = container->health_check = check_of_test(json_object_get(of_image, "Test"));
     if (!check)
         return;
-    (void)health_times_parse(container_label(container->definition, HEALTH_CHECK_LABEL), &own);
+    (void)health_times_parse(docker_label(container->definition, HEALTH_CHECK_LABEL), &own);
     check->interval_ms =
         first_given(own.interval_ms, of_image, "Interval", NS_PER_MS, DOCKER_INTERVAL_MS);
     check->timeout_ms =

@@ -187,7 +187,7 @@ static bool shares_processes(const struct container *container)
 static uint64_t send_stop_signal(const struct container *container)
 {
     const Oci__Image *image = container->spec->image; /* NULL: a plain process. */
-    const char *label = container_label(container->spec->definition, STOP_SIGNAL_LABEL);
+    const char *label = docker_label(container->spec->definition, STOP_SIGNAL_LABEL);
     int number = image ? stop_signal_parse(label ? label : image->stop_signal) : SIGTERM;
     pid_t pid = container->main.pid;
     bool has_effect = !image || shares_processes(container) || stop_signal_has_effect(pid, number);

@@ -125,7 +125,7 @@ char *oci_user_add_groups(const char *root, const char *list, struct oci_user *u
 char *oci_user_of(const Supervise__Container *container, struct oci_user *out)
 {
     const char *requested = container->definition->user;
-    const char *groups = container_label(container->definition, GROUP_ADD_LABEL);
+    const char *groups = docker_label(container->definition, GROUP_ADD_LABEL);
     scope(file_close) int files = image_view_open(container->image);
     scope(text_free) char *root = mem_format("/proc/self/fd/%d", files);
     char *problem;

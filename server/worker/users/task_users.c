@@ -51,8 +51,7 @@ static bool has_high_ids(const Supervise__Container *container)
     struct oci_user user = {0};
     bool high;
 
-    if ((!*text || !strcmp(text, "root")) &&
-        !container_label(container->definition, GROUP_ADD_LABEL))
+    if ((!*text || !strcmp(text, "root")) && !docker_label(container->definition, GROUP_ADD_LABEL))
         return false;
     free(oci_user_of(container, &user));
     high = user.uid >= ID_RANGE_SIZE || user.gid >= ID_RANGE_SIZE;

@@ -26,9 +26,10 @@ static void check_workers(struct deploy *deploy)
     if (!deploy->plan->is_legacy &&
         json_array_size(call_attributes(deploy, DOCKER_LABELS_ATTRIBUTE)) <
             json_array_size(call_attributes(deploy, WORKER_ATTRIBUTE)))
-        project_warn(deploy->project, deploy->project->name,
-                     "workers of version 0.3.0 run health checks with ECS's timing, and not those "
-                     "of images: upgrade them");
+        project_warn(
+            deploy->project, deploy->project->name,
+            "workers of version 0.3.0 keep no host name, pinned image or image's VOLUME, and run "
+            "health checks with ECS's timing, and not those of images: upgrade them");
     require_attribute(
         deploy, SECURITY_GROUPS_ATTRIBUTE,
         deploy->plan->is_lab

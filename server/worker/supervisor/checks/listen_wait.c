@@ -56,7 +56,7 @@ static uint64_t timeout_of(const Supervise__Spec *spec)
         const Supervise__Container *container = spec->containers[i];
 
         is_checked |= container->essential && container->health_check;
-        has_docker_rules |= container_label(container->definition, HEALTH_CHECK_LABEL) != NULL;
+        has_docker_rules |= docker_label(container->definition, HEALTH_CHECK_LABEL) != NULL;
     }
     if (has_docker_rules && count_declared(spec, NULL, NULL) > 0)
         return docker_timeout_of(spec->assignment, is_checked);
