@@ -90,6 +90,9 @@ struct operation {
     /* The message that each manager returns for OPERATION_READS_LOCAL and OPERATION_WRITES_LOCAL;
      * NULL: the response type. */
     const ProtobufCMessageDescriptor *finding;
+    /* An OPERATION_WRITES_LOCAL that waits for all connected managers instead of a majority, so
+     * that a client's bulk data cannot pile up on the way to a slow one. */
+    bool awaits_all;
     bool upgrades; /* Its connection becomes a session (operator/sessions.h). */
     /* Allowed without a signature, because the request's contents authorise the sender. */
     bool open;

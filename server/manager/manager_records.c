@@ -11,6 +11,7 @@
 #include "server/api/operation.h"
 #include "server/consensus/members/peer_query.h"
 #include "server/manager/certificates/credentials.h"
+#include "server/manager/components/component.h"
 #include "server/manager/features/audit/audit_trail.h"
 #include "server/manager/features/balancing/address_reports.h"
 #include "server/manager/features/balancing/request_errors.h"
@@ -93,6 +94,10 @@ static int handle_query(void *context, const struct peer_query *query, struct bu
 
     for (size_t i = 0; i < sizeof handlers / sizeof *handlers && r == -ENOSYS; i++)
         r = handlers[i].answer(handlers[i].context, query, out);
+    for (size_t i = 0; i < component_count && r == -ENOSYS; i++)
+        if (component_catalog[i]->handle_query)
+            r = component_catalog[i]->handle_query(manager->options.dir,
+                                                   manager->startup.self.member.id, query, out);
     return err_up(r);
 }
 

@@ -13,6 +13,7 @@
     "'{\\'rules\\':[{\\'rulePriority\\':1,\\'action\\':{\\'type\\':\\'expire\\'},\\'selection\\':" \
     "{\\'tagStatus\\':\\'any\\',\\'"                                                               \
     "countType\\':\\'imageCountMoreThan\\',\\'countNumber\\':9}}]}'"
+#define SOME_DIGEST "'sha256:0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b'"
 
 enum { UNTAGGED, TAGGED };
 
@@ -91,6 +92,13 @@ static const struct access_row cais_rows[] = {
     {"DeleteAccessKey", "*", UNTAGGED, .also = "iam:DeleteAccessKey"},
     {"GetTaskOutput", ARN "task/default/*", TAGGED, .members = "{'tasks':[{'task':'$task_id'}]}",
      .action = "logs:GetLogEvents"},
+#define STORED_IMAGE                                                                               \
+    AWS("ecr")                                                                                     \
+    "repository/compose/a", UNTAGGED,                                                              \
+        .members = "{'repository_name':'compose/a','size':1,'image_digest':" SOME_DIGEST           \
+                   ",'blob':" SOME_DIGEST "}"
+    {"FindMissingBlobs UploadBlobPart RecordStoredImage", STORED_IMAGE, .action = "ecr:PutImage"},
+    {"ExpireImage", STORED_IMAGE, .action = "ecr:BatchDeleteImage"},
     {"DescribeReadiness", "*", .tagged = UNTAGGED},
     {"DescribeMachine RebootMachine", NULL, .tagged = UNTAGGED},
     {"CheckAccess", NULL, .tagged = UNTAGGED},

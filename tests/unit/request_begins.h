@@ -357,7 +357,7 @@ static const struct {
      "{\"serviceName\":\"cd\",\"taskDefinition\":\"shop\",\"desiredCount\":1,"
      "\"deploymentController\":{\"type\":\"CODE_DEPLOY\"},\"loadBalancers\":[{\"targetGroupArn\":"
      "\"@target_group_arn\",\"containerName\":\"a\",\"containerPort\":80}]}"},
-#define REPOSITORY     "\"repositoryName\":\"?web|team/api\""
+#define REPOSITORY     "\"repositoryName\":\"?web|team/api|compose/a\""
 #define REPOSITORY_ARN "\"resourceArn\":\"arn:aws:ecr:us-east-1:000000000000:repository/web\""
 #define IMAGE_DIGEST   "sha256:0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b0a1b"
     {"ecr.CreateRepository", "{" REPOSITORY ",\"imageTagMutability\":\"?MUTABLE|IMMUTABLE\"}"},
@@ -368,6 +368,9 @@ static const struct {
     {"ecr.ListTagsForResource", "{" REPOSITORY_ARN "}"},
     {"ecr.RecordImage",
      "{" REPOSITORY ",\"imageDigest\":\"" IMAGE_DIGEST "\",\"imageTag\":\"?v1|latest\"}"},
+#define STORED_IMAGE "\"repositoryName\":\"compose/a\",\"imageDigest\":\"" IMAGE_DIGEST "\""
+    {"RecordStoredImage", "{" STORED_IMAGE ",\"blobs\":[\"" IMAGE_DIGEST "\"]}"},
+    {"ExpireImage", "{" STORED_IMAGE "}"},
     {"ecr.ListImages", "{" REPOSITORY "}"},
     {"ecr.DescribeImages", "{" REPOSITORY "}"},
 #define LOG_GROUP     "\"logGroupName\":\"?/ecs/web|other\""

@@ -1,5 +1,6 @@
 #include "proto/ecr.pb-c.h"
 #include "proto/operator.pb-c.h"
+#include "proto/operator_images.pb-c.h"
 #include "proto/operator_machines.pb-c.h"
 #include "proto/operator_volumes.pb-c.h"
 #include "server/api/ecs/task/tied.h"
@@ -40,6 +41,9 @@
 
 /* For operations that give control of the whole cluster. */
 #define GRANTS_FULL_ACCESS .reach = REACH_PRIVATE, .access = access_whole_cluster
+
+#define STORED_IMAGE                                                                               \
+    .rules = stored_image_rules, .access = access_stored_image, .reach = REACH_PRIVATE
 
 static const struct operation operations[] = {
     {MANAGE(ListManagers, list_managers), .record = RECORD_NEVER},
@@ -98,6 +102,16 @@ static const struct operation operations[] = {
     {&operator_api, "RecordImage", &ecr__record_image_request__descriptor,
      &ecr__record_image_response__descriptor, .rules = record_image_rules, .render = render_managed,
      .kind = OPERATION_CHANGES, .grows = true, .reach = REACH_SOCKET},
+    {OPERATION(FindMissingBlobs, find_missing_blobs), .kind = OPERATION_READS_LOCAL, STORED_IMAGE,
+     .render = render_find_missing_blobs, .finding = &operator__blob_finding__descriptor},
+    {OPERATION(UploadBlobPart, upload_blob_part), .kind = OPERATION_WRITES_LOCAL, STORED_IMAGE,
+     .awaits_all = true, .record = RECORD_NEVER, .render = render_upload_blob_part,
+     .finding = &operator__blob_finding__descriptor},
+    {CHANGE(RecordStoredImage, record_stored_image), STORED_IMAGE, .render = render_managed,
+     .grows = true},
+    {&operator_api, "ExpireImage", &ecr__expire_image_request__descriptor,
+     &operator__expire_image_response__descriptor, .kind = OPERATION_CHANGES, STORED_IMAGE,
+     .render = render_managed},
     {&operator_api, "RecordBucketSetting", &bucket__setting__descriptor,
      &bucket__record_setting_response__descriptor, .rules = bucket_setting_rules,
      .render = render_managed, .kind = OPERATION_CHANGES, .reach = REACH_SOCKET},

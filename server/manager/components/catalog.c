@@ -19,7 +19,7 @@ const struct component *const component_catalog[] = {
     &oidc_component,        &backups_component,      &sns_component,         &events_component,
     &route53_component,     &remote_write_component, &scaler_component,      &fis_component,
     &acm_component,         &cluster_component,      &volumes_component,     &rds_component,
-    &definitions_component, &cloudwatch_component,   &autoscaling_component,
+    &definitions_component, &cloudwatch_component,   &autoscaling_component, &ecr_blobs_component,
 };
 
 const size_t component_count = sizeof component_catalog / sizeof *component_catalog;

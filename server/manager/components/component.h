@@ -57,6 +57,12 @@ struct component {
     /* Append lines for /metrics. On the operator's socket, `state` is NULL. */
     int (*print_metrics)(const struct api_config *config, const void *state, struct buffer *out);
 
+    /* ---- Data that each manager stores locally, on any thread and also before start() */
+
+    /* As a peer_query_handler (peer_query.h). `self` is this manager's id. */
+    int (*handle_query)(const char *manager_dir, uint64_t self, const struct peer_query *query,
+                        struct buffer *out);
+
     /* ---- Metrics for CloudWatch, on the measurer's thread */
 
     /* Take a reading on the leader. *memory is NULL at the start of each term, and is passed to

@@ -93,14 +93,14 @@ struct submission {
     void *context;
     /* The call completed and was not refused, or at least one manager stored the broadcast. */
     bool succeeded;
-    struct call call; /* Holds the outcome, result and index; unused for a broadcast. */
+    struct call call;       /* Holds the outcome, result and index; unused for a broadcast. */
+    struct inquiry inquiry; /* Holds the responses to a broadcast. */
 
     /* Private. */
     struct list link;
     struct controller *controller;
     uint64_t generation;
     submission_done *done;
-    struct inquiry inquiry;
     struct buffer packed;
 };
 

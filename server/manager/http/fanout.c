@@ -24,7 +24,8 @@ void fanout_start(struct pending_call *pending)
         .query = {.action = pending->operation->name,
                   .request = {pending->packed_request.base, pending->packed_request.len},
                   .at_ms = core_loop_wall_ms()},
-        .is_broadcast = pending->operation->kind == OPERATION_WRITES_LOCAL,
+        .is_broadcast =
+            pending->operation->kind == OPERATION_WRITES_LOCAL && !pending->operation->awaits_all,
         .done = on_inquiry_done,
         .caller = pending->call.share.caller};
     if (api->config.inquiries && inquiries_submit(api->config.inquiries, &pending->inquiry))

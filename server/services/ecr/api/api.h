@@ -12,6 +12,12 @@ extern const struct api_definition ecr_api;
 extern const struct field_rule repository_rules[];
 extern const struct field_rule record_image_rules[]; /* For an operation of the operator. */
 
+/* For the operator's operations on images that the managers store (stored.h). */
+extern const struct field_rule stored_image_rules[];
+access_collector access_stored_image;
+int render_find_missing_blobs(struct render *render);
+int render_upload_blob_part(struct render *render);
+
 /* Renderers: fill the response from the tables (render.h). */
 int render_get_authorization_token(struct render *render);
 int render_create_repository(struct render *render);

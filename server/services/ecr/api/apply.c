@@ -13,6 +13,7 @@
 #include "server/services/ecr/api/api.h"
 #include "server/services/ecr/api/describe.h"
 #include "server/services/ecr/api/names.h"
+#include "server/services/ecr/api/stored.h"
 #include "server/services/ecr/api/tables.h"
 
 static int invalid(struct apply *a, const char *text)
@@ -266,7 +267,9 @@ static int check_old_images_gone(struct apply *a, const char *repository)
                                       "images of a deleted repository with this name"));
 }
 
-static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
+/* `stored` is NULL for an image in the operator's registry. */
+static int record_image(struct apply *a, const Ecr__RecordImageRequest *request,
+                        const Operator__RecordStoredImageRequest *stored)
 {
     scope(repository_record_free) State__Repository *repository = NULL;
     scope(repository_image_record_free) State__RepositoryImage *image = NULL;
@@ -293,8 +296,28 @@ static int record_image(struct apply *a, const Ecr__RecordImageRequest *request)
         r = put_tag(a, repository->name, image, tag);
     if (r != 0)
         return out_up(r);
+    if (stored && image->n_blobs == 0) {
+        ADD(image, blobs, mem_string(image->digest));
+        for (size_t i = 0; i < stored->n_blobs; i++)
+            ADD(image, blobs, mem_string(stored->blobs[i]));
+    }
     return err_up(table_put_at(a->txn, &repository_image_table,
                                key_texts(repository->name, image->digest), image));
+}
+
+static int record_stored_image(struct apply *a, const Operator__RecordStoredImageRequest *stored)
+{
+    Ecr__RecordImageRequest request = ECR__RECORD_IMAGE_REQUEST__INIT;
+
+    for (size_t i = 0; i < stored->n_blobs; i++)
+        if (!image_digest_is_valid(stored->blobs[i]))
+            return invalid(a, "A blob's digest is invalid.");
+    request.repository_name = stored->repository_name;
+    request.image_digest = stored->image_digest;
+    request.image_tag = stored->image_tag;
+    request.image_manifest_media_type = (char *)STORED_MANIFEST_TYPE;
+    SET(&request, image_size_in_bytes, stored->image_size_in_bytes);
+    return out_up(record_image(a, &request, stored));
 }
 
 static int expire_image(struct apply *a, const Ecr__ExpireImageRequest *request)
@@ -329,7 +352,9 @@ int apply_change_repository(struct apply *a, const void *message)
     case COMMAND__CHANGE_REPOSITORY__REQUEST_UNTAG_RESOURCE:
         return out_up(change_tags(a, &body->untag_resource->base));
     case COMMAND__CHANGE_REPOSITORY__REQUEST_RECORD_IMAGE:
-        return out_up(record_image(a, body->record_image));
+        return out_up(record_image(a, body->record_image, NULL));
+    case COMMAND__CHANGE_REPOSITORY__REQUEST_RECORD_STORED_IMAGE:
+        return out_up(record_stored_image(a, body->record_stored_image));
     case COMMAND__CHANGE_REPOSITORY__REQUEST_SET_REPOSITORY_POLICY:
         return out_up(set_policy(a, &body->set_repository_policy->base,
                                  body->set_repository_policy->policy_text));

@@ -1,5 +1,10 @@
 #include "server/services/ecr/manager/component.h"
 
+#include <stdlib.h>
+
+#include "server/services/ecr/manager/blob_queries.h"
+#include "server/services/ecr/manager/blob_repair.h"
+#include "server/services/ecr/manager/blob_store.h"
 #include "server/services/ecr/manager/image_expiry.h"
 #include "server/services/ecr/manager/image_registry.h"
 #include "server/services/ecr/manager/registry.h"
@@ -47,4 +52,18 @@ const struct component ecr_component = {
     .probe = probe_registry,
     .free = free_registry,
     .gateway = &registry_gateway,
+};
+
+static char *start_blobs(struct component_start *start)
+{
+    start->state = blob_store_dir(start->options->dir);
+    runner_add(start->runner, blob_repair_new(start->state));
+    return NULL;
+}
+
+/* Its state is the directory of this manager's blobs. */
+const struct component ecr_blobs_component = {
+    .start = start_blobs,
+    .free = free,
+    .handle_query = blob_query_handle,
 };

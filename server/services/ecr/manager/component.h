@@ -5,4 +5,4 @@
 
 #include "server/manager/components/component.h"
 
-extern const struct component ecr_component;
+extern const struct component ecr_component, ecr_blobs_component;

@@ -3,6 +3,7 @@
  *
  *   begin   authenticate, authorize, check the repository ──fails──> refused
  *     ├─ a pushed manifest is buffered, because its digest must be known first
+ *     ├─ a part of an image that the managers store is sent from this one's disk
  *     └─ everything else is streamed to the operator's registry
  *   finish  return the response; for a manifest, after the core has recorded it
  */
@@ -31,7 +32,9 @@
 #include "server/manager/http/authorize.h"
 #include "server/services/ecr/api/api.h"
 #include "server/services/ecr/api/describe.h"
+#include "server/services/ecr/api/stored.h"
 #include "server/services/ecr/api/tables.h"
+#include "server/services/ecr/manager/blob_store.h"
 #include "server/services/ecr/manager/component.h"
 #include "server/services/ecr/manager/image_registry.h"
 #include "server/services/ecr/manager/registry_request.h"
@@ -46,6 +49,7 @@ struct proxied {
     unsigned redirects;
     char digest[IMAGE_DIGEST_CHARS + 1]; /* Digest of the pushed manifest (the body). */
     size_t forwarded_bytes;              /* Bytes of the manifest forwarded so far. */
+    char stored[IMAGE_DIGEST_CHARS + 1]; /* The requested blob, if the managers store it. */
 };
 
 static struct image_registry *registry_of(const struct http_exchange *exchange)
@@ -233,7 +237,7 @@ static bool admit(struct http_exchange *exchange, const struct registry_request 
 
 struct repository_lookup {
     const struct http_exchange *exchange;
-    const struct proxied *proxied;
+    struct proxied *proxied;
     char *account;
     int found; /* 0, TABLE_ABSENT or -errno. */
     bool is_tag_taken;
@@ -250,6 +254,12 @@ static int look_up_repository(struct repository_lookup *repository_lookup, struc
     if (r == 0) {
         repository_lookup->account = mem_string(settings->account);
         r = table_get(txn, &repository_table, key_text(request->repository), &repository);
+    }
+    if (r == 0 && !request->writes && (*request->reference || *request->blob)) {
+        r = stored_blob_find(txn, request->repository,
+                             *request->blob ? request->blob : request->reference,
+                             repository_lookup->proxied->stored);
+        return r < 0 ? r : 0;
     }
     if (r != 0 || !repository->immutable || !*repository_lookup->proxied->digest)
         return r;
@@ -270,7 +280,7 @@ static void look_up_guarded(void *context)
 }
 
 /* Return false if a response was sent. */
-static bool check_repository(struct http_exchange *exchange, const struct proxied *proxied,
+static bool check_repository(struct http_exchange *exchange, struct proxied *proxied,
                              enum MHD_Result *out)
 {
     struct repository_lookup repository_lookup = {.exchange = exchange, .proxied = proxied};
@@ -295,6 +305,35 @@ static bool check_repository(struct http_exchange *exchange, const struct proxie
         *out = refuse(exchange, MHD_HTTP_NOT_FOUND, "NAME_UNKNOWN", REPOSITORY_ABSENT,
                       request->repository, account ? account : "");
     return false;
+}
+
+/* ---- images that the managers store */
+
+/* A client that pushes checks with HEAD which blobs the operator's registry has already. */
+static bool may_precede_push(const struct http_exchange *exchange, const struct proxied *proxied)
+{
+    return registry_of(exchange) && *proxied->request.blob &&
+           text_equals(exchange->method, MHD_HTTP_METHOD_HEAD);
+}
+
+static enum MHD_Result answer_stored(struct http_exchange *exchange, const struct proxied *proxied)
+{
+    const struct blob_name name = blob_name_of(proxied->request.repository, proxied->stored);
+    const char *dir = exchange->settings->states[component_index(&ecr_blobs_component)];
+    struct MHD_Response *response;
+    uint64_t size;
+    int fd = blob_open(dir, name.text, &size);
+
+    if (fd < 0)
+        return refuse(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "UNAVAILABLE",
+                      "This manager has no copy of %s yet: %s.", proxied->stored, strerror(-fd));
+    response = MHD_create_response_from_fd64(size, fd);
+    mem_must_have(response);
+    MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE,
+                            *proxied->request.blob ? "application/octet-stream"
+                                                   : STORED_MANIFEST_TYPE);
+    MHD_add_response_header(response, "Docker-Content-Digest", proxied->stored);
+    return answer_with(exchange, MHD_HTTP_OK, response);
 }
 
 /* ---- forwarding to the operator's registry */
@@ -384,6 +423,8 @@ static enum MHD_Result begin(struct http_exchange *exchange)
         return answer_json(exchange, MHD_HTTP_OK, json_object());
     if (!check_repository(exchange, proxied, &result))
         return result;
+    if (*proxied->stored && !may_precede_push(exchange, proxied))
+        return answer_stored(exchange, proxied);
     if (!registry_of(exchange))
         return refuse(
             exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "UNAVAILABLE",

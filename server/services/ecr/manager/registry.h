@@ -1,6 +1,7 @@
 /*
  * The image registry that clients see. `docker login`, `push` and `pull` talk to Cais, which
- * forwards to the operator's registry whatever the caller's policies allow.
+ * forwards to the operator's registry whatever the caller's policies allow. Images that the
+ * managers store (api/stored.h) can only be pulled here.
  *
  * Clients log in with a token from GetAuthorizationToken. The repository must exist
  * (CreateRepository). Each manifest that the operator's registry accepts is recorded in the

@@ -100,6 +100,8 @@ static int read_row(size_t row, const char *path, const char *kind, const char *
     out->drops_query = out->puts_manifest || (starts_upload && !is_digest_alone(query));
     if (strcmp(rows[row].kind, "/manifests/") == 0)
         return read_manifest(last, out);
+    if (strcmp(rows[row].kind, "/blobs/") == 0 && image_digest_is_valid(last))
+        memcpy(out->blob, last, sizeof out->blob);
     return is_plain_segment(last) || (starts_upload && !*last) ? 0 : REGISTRY_UNKNOWN;
 }
 

@@ -14,6 +14,7 @@ struct registry_request {
     /* Empty if the request is for the registry itself. */
     char repository[REPOSITORY_NAME_CHARS + 1];
     char reference[IMAGE_TAG_CHARS + 1]; /* The manifest's tag or digest; otherwise empty. */
+    char blob[IMAGE_DIGEST_CHARS + 1];   /* The digest of a blob that is read; otherwise empty. */
     bool puts_manifest;
     bool writes;
     /* Forward without the query, which could mount a layer from another repository, or give a

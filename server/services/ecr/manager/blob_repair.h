@@ -1,0 +1,11 @@
+/*
+ * The controller that keeps this manager's blobs (blob_store.h) in line with the tables. It copies
+ * those that it lacks from another manager, one part at a time, and removes those that no image
+ * has.
+ */
+#pragma once
+
+#include "server/manager/controllers/controller.h"
+
+/* Borrows `dir`, the store's directory, for the controller's lifetime. */
+struct controller *blob_repair_new(const char *dir);
