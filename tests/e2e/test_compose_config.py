@@ -104,6 +104,92 @@ def test_flags_and_extends_through_standard_input(tmp_path):
         assert config(CAIS, tmp_path, "-f", "-", given=flat) == config([DOCKER], tmp_path, "-f", "top.yaml")
 
 
+def write_files(path, files):
+    for name, text in files.items():
+        (path / name).parent.mkdir(parents=True, exist_ok=True)
+        (path / name).write_text(text)
+
+
+@needs_docker
+@pytest.mark.parametrize("seed", range(int(os.environ.get("E2E_COMPOSE_SEEDS", "20")) // 2))
+def test_generated_extends_and_include(tmp_path, seed):
+    (tmp_path / "sub").mkdir()
+    generate(tmp_path / "sub", seed)
+    dice = random.Random(-seed)
+    extending = generated_services(dice, True)
+    for name, base in (("one", "{file: sub/compose.yaml, service: two}"), ("two", "one"), ("three", "{service: one}")):
+        extending = extending.replace(f"  {name}:\n", f"  {name}:\n    extends: {base}\n")
+    write_files(tmp_path, {".env": "A=5\nB=outer", "more.env": "G=outer", "extends.yaml": HEAD + extending,
+                           "include.yaml": "include: [{path: [sub/compose.yaml, sub/compose.override.yaml]}]"})
+    for name in ("extends.yaml", "include.yaml"):
+        ours, dockers = (config(program, tmp_path, "-f", name) for program in (CAIS, [DOCKER]))
+        # Docker drops an override that repeats an earlier NAME=VALUE, and resolves `NAME:` without an included .env.
+        for service in (*ours["services"].values(), *dockers["services"].values()):
+            service.update({key: sorted(service.get(key, ())) for key in ("environment", "labels")})
+        assert ours == dockers
+
+
+LIBRARY = {
+    "lib/base.yaml": "services: {web: {extends: {file: deep/root.yaml, service: root}, volumes: [./lib:/lib], environment: {A: lib, B: $B}},"
+                     " bare: {build: {args: [A=1]}}}",
+    "lib/deep/root.yaml": "services: {root: {build: ./app, env_file: root.env, ports: ['80:80'], volumes: [./deep:/deep]}}",
+    "lib/deep/root.env": "ROOT=$B",
+    "db/compose.yaml": "name: other\nx-own: 1\ninclude: [../cache/compose.yaml]\nvolumes: {data: }\nsecrets: {key: {file: ./key}}\n"
+                       "services: {db: {image: 'db:$TAG', environment: [TAG, B], volumes: [./init:/init, data:/data], secrets: [key]}}",
+    "db/.env": "TAG=17\nB=inner",
+    "cache/compose.yaml": "services: {cache: {image: 'cache:$TAG', build: {}, command: one}}",
+    "cache/more.yaml": "services: {cache: {image: other, volumes: [./x:/x]}}",
+    "other.env": "TAG=other",
+    ".env": "B=outer\nLIB=lib",
+}
+WEB = "extends: {file: $LIB/base.yaml, service: web}"
+
+
+@needs_docker
+@pytest.mark.parametrize(("main", "override"), [
+    (f"services: {{a: {{{WEB}, environment: [A=own], ports: ['81:81'], volumes: [./own:/lib]}}}}", "{}"),
+    (f"services: {{a: {{{WEB}, ports: !reset [], volumes: !override [./x:/x]}}}}", "{}"),
+    ("services: {a: {extends: {file: lib/base.yaml, service: bare}}}", "{}"),
+    ("services: {a: {image: a, environment: [A=first, C=first], volumes: [./a:/a]}}", f"services: {{a: {{{WEB}}}}}"),
+    ("services: {a: {image: a, command: first}, b: {extends: a}}", "services: {a: {command: second}}"),
+    ("services: {a: {image: a, profiles: [off], depends_on: [c]}, b: {extends: a, profiles: !reset []}, c: {image: c}}", "{}"),
+    ("include: [db/compose.yaml]\nservices: {a: {image: a, depends_on: [db, cache], volumes: [data:/d]}}", "{}"),
+    ("include: [db/compose.yaml, cache/compose.yaml]", "services: {db: {command: later}}"),
+    ("include: [db/compose.yaml]\nservices: {db: {image: own, volumes: [./own:/own]}, copy: {extends: db}}", "{}"),
+    ("include: [{path: db/compose.yaml, env_file: other.env}]", "{}"),
+    ("include: [{path: [cache/compose.yaml, cache/more.yaml], project_directory: db}]", "{}"),
+    ("include: [cache/compose.yaml, cache/more.yaml]", "{}"),
+    ("services: {a: {image: a}}", "include: [$LIB/base.yaml]"),
+])
+def test_extends_and_include(tmp_path, main, override):
+    write_files(tmp_path, {**LIBRARY, "compose.yaml": main, "compose.override.yaml": override.replace("{}", "services: {}")})
+    assert config(CAIS, tmp_path) == config([DOCKER], tmp_path)
+
+
+@pytest.mark.parametrize(("reason", "files"), [
+    ("forms a cycle: a in compose.yaml -> b in compose.yaml -> a in", {"compose.yaml": "services: {a: {extends: b}, b: {extends: a}}"}),
+    ("forms a cycle: a in compose.yaml -> a in", {"compose.yaml": "services: {a: {extends: {file: ./compose.yaml, service: a}}}"}),
+    ("compose.yaml -> ", {"compose.yaml": "include: [a/b.yaml]", "a/b.yaml": "include: [../compose.yaml]"}),
+    ("32 levels", {"compose.yaml": "services:\n" + "".join(f"  s{n}: {{extends: s{n + 1}}}\n" for n in range(5000))}),
+    ("32 levels", {"compose.yaml": "include: [0.yaml]", **{f"{n}.yaml": f"include: [{n + 1}.yaml]" for n in range(40)}}),
+    ("16 MiB", {"compose.yaml": "include: [0.yaml]", "30.yaml": "services: {}",
+                **{f"{n}.yaml": f"include: [{n + 1}.yaml, ./{n + 1}.yaml]" for n in range(30)}}),
+    ("compose.yaml:1: services.a.extends: b.yaml has no service c",
+     {"compose.yaml": "services: {a: {extends: {file: b.yaml, service: c}}}", "b.yaml": "[1]"}),
+    ("compose.yaml:2: include: none.yaml: No such file", {"compose.yaml": "include:\n- none.yaml"}),
+    ("b.yaml:1: services.c.imag: unknown key", {"compose.yaml": "services: {a: {extends: {file: b.yaml, service: c}}}", "b.yaml": "services: {c: {imag: a}}"}),
+    ("service is required", {"compose.yaml": "services: {a: {extends: {file: b.yaml}}}"}),
+    ("path is required", {"compose.yaml": "include: [{path: []}]"}),
+    ("path is required", {"compose.yaml": "include: [~]"}),
+    ("must be a local file", {"compose.yaml": "include: [oci://example.org/app:1]"}),
+    ("move it to the main file", {"compose.yaml": "include: [b.yaml]", "b.yaml": "x-cais-pool: true"}),
+])
+def test_invalid_extends_and_include_are_refused(tmp_path, reason, files):
+    write_files(tmp_path, files)
+    done = run(CAIS, tmp_path, "config")
+    assert (done.returncode, done.stdout) == (1, "") and reason in done.stderr, done.stderr
+
+
 @pytest.mark.parametrize("change", [
     lambda text: text.replace("\n", "\r\n"),
     lambda text: "\ufeff" + text,

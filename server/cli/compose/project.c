@@ -19,6 +19,8 @@ void project_init(struct project *project)
     project->variables = pool_pack(project, "{}");
     project->local = pool_pack(project, "{}");
     project->secret_variables = pool_pack(project, "{}");
+    project->included_variables = pool_pack(project, "{}");
+    project->extended_files = pool_pack(project, "{}");
     project->errors = pool_pack(project, "{}");
     project->notes = pool_pack(project, "{}");
     project->warnings = pool_pack(project, "{}");

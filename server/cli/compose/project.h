@@ -24,6 +24,9 @@ struct project {
     json_t *errors, *notes;   /* Messages, in order -> their text without the origin. */
     json_t *warnings;         /* Those of the notes that are warnings. */
     json_t *printed;          /* The set of notes that have been printed. */
+    /* "secrets" or "configs" -> name -> the variables of the included project that defines it. */
+    json_t *included_variables;
+    json_t *extended_files; /* Path -> tree, so that each is read once. */
     size_t expanded_bytes;
     json_t *origins, *pool;
 };

@@ -142,6 +142,7 @@ static void plan_reference(struct compose_plan *plan, struct plan_service *servi
     const char *key = take_text(plan, reference, "source"),
                *target = take_text(plan, reference, "target");
     json_t *source = plan_definition(plan, section, key);
+    const json_t *included = json_object_get(value_at(project->included_variables, section), key);
     const char *name = take_text(plan, source, "name"),
                *variable = take_text(plan, source, "environment");
     const struct travelling file = {
@@ -150,8 +151,8 @@ static void plan_reference(struct compose_plan *plan, struct plan_service *servi
                       ? target
                       : pool_format(project, "%s/%s", dir, target ? target : key),
         .path = take_text(plan, source, "file"),
-        .text =
-            variable ? variable_get(project, NULL, variable) : take_text(plan, source, "content"),
+        .text = variable ? variable_get(project, included, variable)
+                         : take_text(plan, source, "content"),
         .options = take_options(plan, reference),
     };
 

@@ -22,16 +22,9 @@ static void drop_if_empty(json_t *object, const char *key)
         json_object_del(object, key);
 }
 
-static void refuse_composition(struct project *project, const json_t *object, const char *key)
-{
-    if (json_object_get(object, key))
-        project_error(project, project_origin(project, object, key),
-                      "is not read directly: run `docker compose config | cais compose -f - up`");
-}
-
 /* ---- a service's own keys */
 
-static void inherit_variables(struct project *project, json_t *variables, bool keeps_unset)
+void model_inherit_variables(struct project *project, json_t *variables, bool keeps_unset)
 {
     foreach_member (variable, variables) {
         const char *value;
@@ -49,7 +42,7 @@ static void complete_environment(struct project *project, const char *name, json
 {
     json_t *environment = ensure_object(service, "environment"), *found;
 
-    inherit_variables(project, environment, true);
+    model_inherit_variables(project, environment, true);
     found = pool_keep(project, json_copy(environment));
     foreach_item (file, value_at(service, "env_file"))
         if (json_is_true(value_at(file, "required")) || access(text_at(file, "path"), F_OK) == 0)
@@ -65,17 +58,11 @@ static void complete_environment(struct project *project, const char *name, json
 
 static void complete_mount(struct project *project, json_t *mount)
 {
-    const char *origin = project_origin(project, mount, NULL), *source = text_at(mount, "source");
-
     set_text(mount, "target", path_clean(project, text_at(mount, "target")));
     if (json_is_true(value_at(mount, "bind.create_host_path")))
         json_object_del(value_at(mount, "bind"), "create_host_path");
-    if (!text_equals(text_at(mount, "type"), "bind"))
-        return;
-    if (source)
-        json_object_set(mount, "source", parse_path(project, origin, source));
-    else
-        project_error(project, origin, "source is required");
+    if (text_equals(text_at(mount, "type"), "bind") && !text_at(mount, "source"))
+        project_error(project, project_origin(project, mount, NULL), "source is required");
 }
 
 static void sort_hosts(struct project *project, json_t *object)
@@ -110,7 +97,7 @@ static void complete_service(struct project *project, json_t *service)
 
     if (!value_at(build, "dockerfile_inline"))
         set_default(build, "dockerfile", pool_pack(project, "s", "Dockerfile"));
-    inherit_variables(project, value_at(build, "args"), false);
+    model_inherit_variables(project, value_at(build, "args"), false);
     drop_if_empty(build, "args");
     sort_hosts(project, build);
 
@@ -132,10 +119,9 @@ static void check_service(struct project *project, const char *name, const json_
     };
     const char *origin = project_origin(project, service, NULL);
 
-    refuse_composition(project, service, "extends");
     if (!*name || name[strspn(name, NAME_CHARS)])
         project_error(project, origin, "a name must consist of letters, digits and ._-");
-    if (!value_at(service, "image") && !value_at(service, "build") && !value_at(service, "extends"))
+    if (!value_at(service, "image") && !value_at(service, "build"))
         project_error(project, origin, "image or build is required");
     if (value_at(service, "network_mode") && value_at(service, "networks"))
         project_error(project, origin, "network_mode and networks exclude each other");
@@ -280,7 +266,6 @@ void model_complete(struct project *project, json_t *profiles)
     set_text(project->model, "name", project->name);
     json_object_del(project->model, "version");
     ensure_object(ensure_object(project->model, "networks"), "default");
-    refuse_composition(project, project->model, "include");
     if (json_object_size(services) > SERVICES_MAX)
         project_error(project, project_origin(project, services, NULL),
                       "a project may have %d services", SERVICES_MAX);

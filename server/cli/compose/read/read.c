@@ -1,28 +1,11 @@
 #include "server/cli/compose/read/read.h"
 
 #include <ctype.h>
-#include <errno.h>
+#include <unistd.h>
 
-#include "base/mem.h"
 #include "base/text.h"
-#include "proto/codec/yaml_json.h"
-#include "server/cli/compose/read/schema.h"
+#include "server/cli/compose/read/files.h"
 #include "server/cli/compose/read/variables.h"
-#include "storage/files/file.h"
-
-enum { FILE_BYTES_MAX = 1 << 20 };
-
-static const char *absolute(struct project *project, const char *path)
-{
-    scope(text_free) char *cwd = *path == '/' ? NULL : get_current_dir_name();
-
-    return path_clean(project, pool_format(project, "%s/%s", cwd ? cwd : "", path));
-}
-
-static const char *parent_of(struct project *project, const char *path)
-{
-    return absolute(project, pool_format(project, "%s/..", path));
-}
 
 /* Return the values of a repeated flag, or else the parts of a variable. */
 static json_t *list_option(struct project *project, const char *const *values, size_t count,
@@ -39,22 +22,13 @@ static json_t *list_option(struct project *project, const char *const *values, s
 /* Add the process's variables, then those of the --env-file options or of DIR/.env. */
 static void read_variables(struct project *project, const struct read_options *options)
 {
-    const char *path = pool_format(project, "%s/.env", project->dir);
-    json_t *found = pool_pack(project, "{}"), *files;
-
     for (char **entry = environ; *entry; entry++)
         if (strchr(*entry, '='))
             json_object_setn_new(project->variables, *entry, strcspn(*entry, "="),
                                  json_string_nocheck(strchr(*entry, '=') + 1));
-    files =
-        list_option(project, options->env_files, options->env_file_count, "COMPOSE_ENV_FILES", ',');
-    foreach_item (file, files)
-        variables_read(project, "--env-file", json_string_value(file), false, found);
-    /* A directory of that name is a Python environment. */
-    if (json_array_size(files) == 0 && access(path, F_OK) == 0 &&
-        access(pool_format(project, "%s/", path), F_OK) < 0)
-        variables_read(project, NULL, path, false, found);
-    json_object_update_missing(project->variables, found);
+    compose_file_read_variables(project, "--env-file",
+                                list_option(project, options->env_files, options->env_file_count,
+                                            "COMPOSE_ENV_FILES", ','));
 }
 
 static bool add_default_file(struct project *project, const char *dir, const char *infix,
@@ -81,7 +55,7 @@ static json_t *find_files(struct project *project, const struct read_options *op
     json_t *files = list_option(project, options->files, options->file_count, "COMPOSE_FILE", ':');
 
     for (const char *dir = project->dir; json_array_size(files) == 0;
-         dir = parent_of(project, dir)) {
+         dir = path_parent(project, dir)) {
         if (add_default_file(project, dir, "", files))
             add_default_file(project, dir, ".override", files);
         else if (strcmp(dir, "/") == 0)
@@ -90,27 +64,6 @@ static json_t *find_files(struct project *project, const struct read_options *op
                                  project->dir);
     }
     return files;
-}
-
-/* Return the file's tree, with its name for messages in `file`. */
-static json_t *read_tree(struct project *project, const char *path)
-{
-    scope(buffer_fini) struct buffer text = {0};
-    scope(text_free) char *problem = NULL;
-    const char *cwd = pool_format(project, "%s/", absolute(project, "."));
-    const bool is_input = strcmp(path, "-") == 0;
-    const char *name = is_input ? "stdin" : path + (text_starts_with(path, cwd) ? strlen(cwd) : 0);
-    int r = is_input ? file_read_fd(STDIN_FILENO, FILE_BYTES_MAX, &text)
-                     : file_read(path, FILE_BYTES_MAX, &text);
-    json_t *tree;
-
-    if (r < 0)
-        return project_error(project, name, "%s",
-                             r == -EFBIG ? "a file may have 1 MiB" : strerror(-r));
-    tree =
-        pool_keep(project, yaml_read_tree((struct bytes){buffer_text(&text), text.len}, &problem));
-    json_object_set_new(tree, "file", json_string_nocheck(name));
-    return tree ? tree : project_error(project, name, "%s", problem);
 }
 
 static void set_name(struct project *project, const char *name, bool is_explicit)
@@ -148,18 +101,18 @@ static json_t *read_trees(struct project *project, const struct read_options *op
 {
     json_t *trees = pool_pack(project, "[]"), *files;
 
-    project->dir = options->dir          ? absolute(project, options->dir)
-                   : options->file_count ? parent_of(project, options->files[0])
-                                         : absolute(project, ".");
+    project->dir = options->dir          ? path_absolute(project, options->dir)
+                   : options->file_count ? path_parent(project, options->files[0])
+                                         : path_absolute(project, ".");
     read_variables(project, options);
     files = find_files(project, options);
     if (files && !options->dir &&
-        strcmp(parent_of(project, text_at(files, "0")), project->dir) != 0) {
-        project->dir = parent_of(project, text_at(files, "0"));
+        strcmp(path_parent(project, text_at(files, "0")), project->dir) != 0) {
+        project->dir = path_parent(project, text_at(files, "0"));
         read_variables(project, options);
     }
     foreach_item (file, files)
-        json_array_append(trees, read_tree(project, json_string_value(file)));
+        json_array_append(trees, compose_file_read(project, NULL, json_string_value(file)));
     if (!project_failed(project))
         choose_name(project, options->name, trees);
     return project_failed(project) ? NULL : trees;
@@ -176,7 +129,7 @@ void project_read_name(struct project *project, const struct read_options *optio
 void project_read(struct project *project, const struct read_options *options)
 {
     foreach_item (tree, read_trees(project, options))
-        schema_merge(project, text_at(tree, "file"), tree);
+        compose_file_merge(project, tree);
     if (!project_failed(project))
         model_complete(project, list_option(project, options->profiles, options->profile_count,
                                             "COMPOSE_PROFILES", ','));

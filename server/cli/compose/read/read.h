@@ -25,5 +25,8 @@ void project_read_name(struct project *project, const struct read_options *optio
  * references and drop what is unused. */
 void model_complete(struct project *project, json_t *profiles);
 
+/* Give the null members of a mapping the values of the project's variables. */
+void model_inherit_variables(struct project *project, json_t *variables, bool keeps_unset);
+
 /* Append the model as YAML or JSON. Each $ is doubled, so that the output can be read again. */
 void model_print(struct project *project, bool as_json, struct buffer *out);

@@ -131,6 +131,12 @@ static const struct field env_file[] = {
     {0},
 };
 
+static const struct field extension[] = {
+    {"service", .parse = parse_text, .flags = FIELD_SHORT | FIELD_REQUIRED},
+    {"file", .parse = parse_text},
+    {0},
+};
+
 static const struct field healthcheck[] = {
     {"test", .parse = parse_health_command, .flags = FIELD_WORDS},
     {"interval", .parse = parse_duration, .flags = FIELD_KEEP_ZERO},
@@ -252,7 +258,7 @@ static const struct field service[] = {
     {"env_file", .fields = env_file, .flags = FIELD_LIST},
     {"environment", .parse = parse_text, .flags = FIELD_MAP | FIELD_KEEP_NULL},
     {"expose", .parse = parse_text, .flags = FIELD_LIST},
-    {"extends", .parse = NULL},
+    {"extends", .fields = extension},
     {"external_links", .parse = parse_text, .flags = FIELD_LIST},
     {"extra_hosts", .parse = parse_host, .flags = FIELD_LIST},
     {"gpus", .parse = parse_gpus, .fields = device_request, .flags = FIELD_LIST},
@@ -357,10 +363,17 @@ static const struct field file[] = {
     {0},
 };
 
+static const struct field inclusion[] = {
+    {"path", .parse = parse_text, .flags = FIELD_SHORT | FIELD_REQUIRED | FIELD_LIST},
+    {"env_file", .parse = parse_text, .flags = FIELD_LIST},
+    {"project_directory", .parse = parse_text},
+    {0},
+};
+
 static const struct field root[] = {
     {"name", .parse = parse_text},
     {"version", .parse = parse_text},
-    {"include", .parse = NULL},
+    {"include", .fields = inclusion, .flags = FIELD_LIST},
     {"models", .parse = NULL},
     {"x-cais-pool", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
     {"services", .fields = service, .flags = FIELD_MAP},

@@ -30,3 +30,8 @@ extern const struct field schema_root;
 
 /* Interpolate, check and expand a tree from yaml_read_tree(), and merge it into the model. */
 void schema_merge(struct project *project, const char *file, const json_t *tree);
+/* The same for another model. Relative paths start at project->dir, but those of defaults at
+ * `home`.
+ */
+void schema_merge_into(struct project *project, const char *file, const char *home,
+                       const json_t *tree, json_t *model);

@@ -12,8 +12,9 @@ enum { FIELDS_MAX = 128 };
 struct node {
     struct project *project;
     const char *file, *path, *origin, *tag;
-    json_t *content; /* As `value` in yaml_read_tree(). */
-    json_t *scalar;  /* Interpolated and typed; NULL for a list or mapping. */
+    const char *home; /* Where the relative paths of defaults start. */
+    json_t *content;  /* As `value` in yaml_read_tree(). */
+    json_t *scalar;   /* Interpolated and typed; NULL for a list or mapping. */
 };
 
 static const struct field any_field = {.flags = FIELD_KEEP_ZERO};
@@ -26,6 +27,7 @@ static struct node node_enter(const struct node *parent, const char *key, const 
     const char *text = reply_text(tree, "value");
     struct node node = {.project = project,
                         .file = parent->file,
+                        .home = parent->home,
                         .path = parent->path,
                         .tag = reply_text(tree, "tag"),
                         .content = value_at(tree, "value")};
@@ -115,14 +117,18 @@ static const struct field *find_field(const struct node *node, const struct fiel
 
 static json_t *add_defaults(const struct node *node, const struct field *field, json_t *object)
 {
+    const char *dir = node->project->dir;
+
     for (; json_is_object(object) && field && field->name; field++) {
         if (json_object_get(object, field->name))
             continue;
         if (field->flags & FIELD_REQUIRED)
             return project_error(node->project, node->origin, "%s is required", field->name);
+        node->project->dir = node->home;
         if (field->fallback)
             json_object_set(object, field->name,
                             field->parse(node->project, node->origin, field->fallback));
+        node->project->dir = dir;
     }
     return object;
 }
@@ -240,6 +246,10 @@ static void read_list_item(const struct node *node, const struct field *field, j
         foreach_member (member, item)
             if (node->scalar && json_is_object(member.value))
                 project_set_origin(node->project, member.value, NULL, node->origin);
+        if (field->parse == parse_mount && text_equals(text_at(item, "type"), "bind") &&
+            text_at(item, "source"))
+            json_object_set(item, "source",
+                            parse_path(node->project, node->origin, text_at(item, "source")));
         if (add_defaults(node, field->fields, item))
             put_item(node->project, items, field, item);
     }
@@ -295,10 +305,16 @@ static json_t *read_field(const struct node *node, const struct field *field, js
     return field->flags & FIELD_LIST ? read_list(node, field, old) : read_value(node, field, old);
 }
 
+void schema_merge_into(struct project *project, const char *file, const char *home,
+                       const json_t *tree, json_t *model)
+{
+    const struct node top = {.project = project, .file = file, .path = "", .home = home},
+                      root = node_enter(&top, NULL, tree);
+
+    read_value(&root, &schema_root, model);
+}
+
 void schema_merge(struct project *project, const char *file, const json_t *tree)
 {
-    const struct node root =
-        node_enter(&(struct node){.project = project, .file = file, .path = ""}, NULL, tree);
-
-    read_value(&root, &schema_root, project->model);
+    schema_merge_into(project, file, project->dir, tree, project->model);
 }
