@@ -4,7 +4,6 @@ import http.client
 import http.server
 import json
 import re
-import shutil
 import threading
 
 import pytest
@@ -13,7 +12,6 @@ import advice
 import container_images
 import harness
 from harness import wait_until
-from test_compose_config import DOCKER
 
 LAB = ("--managers", "1", "--workers", "2", "--zones", "2", "--runtime", "runc")
 KEYS = {"AWS_ACCESS_KEY_ID": "lab", "AWS_SECRET_ACCESS_KEY": "lab"}
@@ -67,28 +65,6 @@ def test_a_project_is_started_inspected_and_removed(terminal, write):
     terminal.cais("compose up", succeeds=True)
 
 
-def test_a_file_with_include_goes_through_a_pipe(terminal, write):
-    write({"web": {}})
-    (terminal.cwd / "compose.yaml").rename(terminal.cwd / "merged.yaml")  # Stands for the output of `docker compose config`.
-    write({}, include=["merged.yaml"])
-    terminal.cais("compose up")
-    terminal.follow("config | cais compose -f - up", more="<merged.yaml")
-    assert "shop-web" in terminal.cais("services", succeeds=True)
-
-
-@pytest.mark.skipif(not (shutil.which("docker") and DOCKER.exists()), reason="no docker, or no E2E_DOCKER_COMPOSE: tests/run --all")
-def test_docker_expands_a_file_with_include(terminal, write, tmp_path):
-    (tmp_path / "docker/cli-plugins").mkdir(parents=True)
-    (tmp_path / "docker/cli-plugins/docker-compose").symlink_to(DOCKER)
-    terminal.variables["DOCKER_CONFIG"] = tmp_path / "docker"
-    write({"web": {}})
-    (terminal.cwd / "compose.yaml").rename(terminal.cwd / "web.yaml")
-    write({}, include=["web.yaml"])
-    terminal.cais("compose up")
-    terminal.follow("run `docker compose config |")
-    assert "shop-web" in terminal.cais("services", succeeds=True)
-
-
 def test_a_missing_secret_and_a_failed_job(terminal, write):
     write({"job": {"secrets": ["word"], "command": ["sh", "-c", "cat /run/secrets/word; echo; exit 3"]},
            "web": {"depends_on": {"job": {"condition": "service_completed_successfully"}}}}, secrets={"word": {"external": True}})
@@ -121,17 +97,6 @@ def test_a_volume_that_files_would_hide_is_removed(lab, terminal, write):
     wait_until("it is removed", lambda: [terminal.follow("it with `cais volumes remove %s", succeeds=None)] and
                "shop" not in terminal.run(f"cais volumes list --dir {terminal.directory}"))
     terminal.cais("compose up", succeeds=True)
-
-
-@pytest.mark.skipif(not shutil.which("buildah"), reason="buildah is not installed")
-def test_a_built_image_needs_a_registry(terminal, write, tmp_path):
-    write({"web": {"build": "."}})
-    (terminal.cwd / "Dockerfile").write_text("FROM scratch\n")
-    check = f"COMPOSE_BUILDER=buildah cais compose up --dry-run --endpoint {terminal.endpoint}"
-    with container_images.Registry(tmp_path / "registry") as registry:
-        terminal.type(check)
-        terminal.follow("registry: run `cais settings set registry=URL", URL=f"http://{registry.address}")
-        assert "is accepted" in terminal.run(check)
 
 
 # ---- services

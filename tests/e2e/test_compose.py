@@ -65,7 +65,7 @@ REFUSED = [
     ("labels: ['traefik.http.routers.a.rule=Host(`a`) && Method(`GET`)']", "must be Host"),
     ("build: nowhere", "cannot read"),
     ("env_file: missing.env", "cannot read"),
-    ("extends: good", "docker compose config"),
+    ("extends: absent", "has no service absent"),
 ]
 
 
@@ -220,7 +220,7 @@ def test_projects_share_the_ports_of_traefik_s_rules(lab, project):
     assert project.up()["changes"] == [] and routed(project, "a.test") == "a"
 
 
-def test_a_built_image_reaches_the_workers_as_a_file_or_through_the_registry(lab, project, tmp_path):
+def test_a_built_image_reaches_the_workers_through_the_managers_or_the_registry(lab, project, tmp_path):
     (tmp_path / "storage.conf").write_text(f'[storage]\ndriver = "vfs"\nrunroot = "{tmp_path}/run"\ngraphroot = "{tmp_path}/images"\n')
     project.variables.update(COMPOSE_BUILDER="buildah", CONTAINERS_STORAGE_CONF=tmp_path / "storage.conf", REGISTRY_AUTH_FILE=tmp_path / "auth",
                              AWS_ACCESS_KEY_ID="lab", AWS_SECRET_ACCESS_KEY="lab")
@@ -232,8 +232,7 @@ def test_a_built_image_reaches_the_workers_as_a_file_or_through_the_registry(lab
     project.up()
     (project.path / "page").write_text("two")
     assert project.up()["changes"] == [] and project.get() == "one"
-    assert "registry" in project.fails("--build", "--endpoint", lab.endpoint)
     with container_images.Registry(tmp_path / "registry") as registry:
         assert lab.run_cais("settings", "set", "--dir", lab.directory, f"registry=http://{registry.address}").returncode == 0
         project.up("--build", "--endpoint", lab.endpoint)
-    assert project.get() == project.shell("b", "cat /srv/index.html") == "two"
+    assert project.get() == project.shell("b", "cat /srv/index.html") == "two" and project.up()["changes"] == []

@@ -290,7 +290,7 @@ def controllers_simulated(texts):
             yield path, line, f"run this controller in the simulator, and add it to the table in {page}"
         elif function and not re.search(rf"\b{function[1]}\(", simulator):
             yield path, line, f"the simulator does not call {function[1]}(), as {page} says"
-        elif not function and re.search(r"\bcontroller_(submit|call)\(", without_comments(text)):
+        elif not function and re.search(r"\bcontroller_(submit|call)\((?!controller, NULL, NULL\))", without_comments(text)):
             yield path, line, f"this controller proposes commands, so the simulator must run it ({page})"
 
 

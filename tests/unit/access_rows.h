@@ -92,13 +92,13 @@ static const struct access_row cais_rows[] = {
     {"DeleteAccessKey", "*", UNTAGGED, .also = "iam:DeleteAccessKey"},
     {"GetTaskOutput", ARN "task/default/*", TAGGED, .members = "{'tasks':[{'task':'$task_id'}]}",
      .action = "logs:GetLogEvents"},
-#define STORED_IMAGE                                                                               \
+#define IN_COMPOSE_A                                                                               \
     AWS("ecr")                                                                                     \
     "repository/compose/a", UNTAGGED,                                                              \
         .members = "{'repository_name':'compose/a','size':1,'image_digest':" SOME_DIGEST           \
                    ",'blob':" SOME_DIGEST "}"
-    {"FindMissingBlobs UploadBlobPart RecordStoredImage", STORED_IMAGE, .action = "ecr:PutImage"},
-    {"ExpireImage", STORED_IMAGE, .action = "ecr:BatchDeleteImage"},
+    {"FindMissingBlobs UploadBlobPart RecordStoredImage", IN_COMPOSE_A, .action = "ecr:PutImage"},
+    {"ExpireImage", IN_COMPOSE_A, .action = "ecr:BatchDeleteImage"},
     {"DescribeReadiness", "*", .tagged = UNTAGGED},
     {"DescribeMachine RebootMachine", NULL, .tagged = UNTAGGED},
     {"CheckAccess", NULL, .tagged = UNTAGGED},

@@ -1,13 +1,10 @@
 /* Test a manager's files of stored images. */
-#include <fcntl.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #include "base/mem.h"
 #include "base/text.h"
 #include "server/services/ecr/manager/blob_store.h"
 #include "server/system/clock.h"
-#include "server/worker/runtime/tree.h"
 #include "storage/files/file.h"
 #include "tests/unit/cases.h"
 
@@ -27,7 +24,8 @@ static void set_up(void)
 
 static void tear_down(void)
 {
-    ck_assert_int_eq(tree_remove(dir), 0);
+    blob_store_sweep(dir, NULL, 0, clock_wall_ms() + 2ull * HOUR_MS);
+    ck_assert_int_eq(rmdir(dir), 0);
 }
 
 static const char *put(uint64_t offset, const char *text)

@@ -105,9 +105,12 @@ static int down_main(int argc, char **argv)
 {
     scope(compose_run_fini) struct compose_run run = {.notes = COMPOSE_NOTES};
     bool with_volumes = false;
+    const char *images = NULL;
     const struct flag flags[] = {
         {"volumes", NULL, "Also delete the volumes that the file names, except external ones",
          FLAG_AT(&with_volumes), .letter = 'v'},
+        {"rmi", "TYPE", "local or all: also delete the built images that the managers store",
+         FLAG_AT(&images)},
         {"remove-orphans", NULL, "Remove services that are not in the file (the default)",
          FLAG_AT(&run.options.removes_orphans)},
         compose_timeout_flag(&run),
@@ -121,6 +124,9 @@ static int down_main(int argc, char **argv)
             .doc =
                 "Remove all of the project's services, networks, ports and secrets. Volumes stay."},
         true);
+    if (images && !text_equals(images, "local") && !text_equals(images, "all"))
+        return cli_misused(run.program, "--rmi must be local or all");
+    run.options.removes_images = images != NULL;
     (with_volumes ? project_read : project_read_name)(&run.project, &run.read);
     if (!compose_find_cluster(&run))
         return compose_finish_change(&run, NULL, NULL);
@@ -238,6 +244,9 @@ int compose_main(int argc, char **argv)
         {"down", NULL, "remove everything except volumes", down_main},
         {"ps", "[SERVICE...]", "list the services and their conditions", ps_main},
         {"logs", "[SERVICE...]", "print the services' output", compose_logs_main},
+        {"build", "[SERVICE...]", "build images, and store them in the cluster",
+         compose_build_main},
+        {"pull", "[SERVICE...]", "resolve the tags of images again", compose_pull_main},
         {"config", NULL, "print the merged and expanded files", config_main},
     };
 

@@ -58,3 +58,6 @@ int compose_finish(struct compose_run *run);
 
 /* Like compose_finish(), for a command that changes the project. `summary` may be NULL. */
 int compose_finish_change(struct compose_run *run, json_t *summary, const char *done_text);
+
+int compose_build_main(int argc, char **argv);
+int compose_pull_main(int argc, char **argv);

@@ -70,6 +70,7 @@ void secrets_apply(struct deploy *deploy)
     json_t *planned = deploy->plan->resources[KIND_SECRET];
     size_t count = json_object_size(planned);
 
+    logins_apply(deploy);
     foreach_service (service, deploy->plan)
         count += json_array_size(service->copies);
     if (count == 0)
@@ -258,6 +259,7 @@ static void add_uses(struct project *project, const json_t *described, json_t *u
 {
     foreach_item (container, value_at(described, "taskDefinition.containerDefinitions")) {
         set_add(used, text_at(container, "image"));
+        set_add(used, text_at(container, "repositoryCredentials.credentialsParameter"));
         foreach_item (secret, value_at(container, "secrets")) {
             const char *from = text_at(secret, "valueFrom"),
                        *name = from ? strstr(from, "compose/") : NULL;

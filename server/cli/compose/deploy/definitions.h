@@ -34,10 +34,14 @@ const char *definition_label(const json_t *described, const char *key);
 
 void definition_delete(struct deploy *deploy, const char *arn);
 
+/* Store the plan's secrets, and call logins_apply(). */
 void secrets_apply(struct deploy *deploy);
 
 /* After secrets_apply(): return the ARN of a secret with this SecretString or SecretBinary. */
 const char *secret_ensure(struct deploy *deploy, json_t *content);
+
+/* logins.c: store the user's logins for the services' registries, and give them to the services. */
+void logins_apply(struct deploy *deploy);
 
 /* Remove old revisions, keeping a few for rollbacks, and what only they named. With `keeps_pins`,
  * the last one of a service that is gone stays, inactive. */
@@ -45,9 +49,14 @@ void definitions_prune(struct deploy *deploy, bool keeps_pins);
 
 /* legacy.c: return the value for compose_plan.is_legacy. */
 bool project_is_legacy(struct deploy *deploy);
+bool cluster_has_low_level(struct deploy *deploy);
 
 /* images.c: check that images can be built and delivered; do that; remove those that are not in the
  * set `used`. */
 void images_check(struct deploy *deploy);
 void images_apply(struct deploy *deploy);
-void images_prune(struct deploy *deploy, const json_t *used);
+void images_prune(struct deploy *deploy, json_t *used);
+
+/* Build and deliver the images of a set of services, with a list of more arguments for the builder.
+ * `pushes` also pushes each to its service's `image`. */
+void images_build(struct deploy *deploy, const json_t *services, json_t *arguments, bool pushes);

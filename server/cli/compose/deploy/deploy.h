@@ -14,6 +14,7 @@
 struct deploy_options {
     bool rebuilds, recreates, removes_orphans, is_dry_run, upgrades, renews_volumes;
     const char *pull_policy; /* Overrides those of the services. May be NULL. */
+    bool removes_images;     /* Also the latest builds, once no service uses them. */
     uint32_t timeout_s;
     bool creates_volumes; /* External ones may be missing. */
 };
@@ -33,9 +34,10 @@ struct deploy {
     json_t *surveys;            /* Path -> what copies.c has read there. */
     json_t *changes;            /* What was changed, for the user. */
     json_t *conditions;         /* The last result of services_read(). */
-    json_t *definitions; /* ARN -> description, of those that were read; see definitions.c. */
-    json_t *families;    /* The project's task definition families, or NULL until listed. */
-    json_t *pins;        /* Service -> pin (pins.h), or NULL until they are read. */
+    json_t *definitions;    /* ARN -> description, of those that were read; see definitions.c. */
+    json_t *families;       /* The project's task definition families, or NULL until listed. */
+    json_t *pins;           /* Service -> pin (pins.h), or NULL until they are read. */
+    const char *repository; /* HOST/REPOSITORY, once it is known (store.h). */
     bool was_answered;
     bool may_retry; /* The error is a manager's failure, as in a change of leader. */
 };

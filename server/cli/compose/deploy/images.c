@@ -1,6 +1,6 @@
 /*
- * Builds images with the user's podman, buildah or docker. A local lab's workers read them from
- * files in its directory, and other workers pull them from the cluster's registry.
+ * Builds images with the user's podman, buildah or docker, and delivers them to the cluster. The
+ * latest image of a build has the build's name as a tag in the project's repository (store.h).
  */
 #include <errno.h>
 #include <sys/mman.h>
@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/compose/deploy/store.h"
 #include "server/cli/compose/read/scalars.h"
 #include "server/cli/compose/read/variables.h"
 #include "server/system/spawn.h"
@@ -56,29 +57,46 @@ static void run_builder(struct project *project, json_t *arguments, const char *
     free(argv);
 }
 
-/* Return the image's id. */
-static const char *build(struct project *project, const json_t *image)
+/* Return the image's id. `dir` is for temporary files. */
+static const char *build(struct project *project, const json_t *image, json_t *more,
+                         const char *dir)
 {
-    char dir[] = "/tmp/cais-build-XXXXXX", id[sizeof "sha256:" + 64];
-    const char *file;
-    json_t *arguments;
+    const char *file = pool_format(project, "%s/id", dir);
+    json_t *own = value_at(image, "arguments"),
+           *arguments =
+               pool_pack(project, "[s, s, s, s*]", "build", "--iidfile", file,
+                         text_equals(find_builder(project), "buildah") ? "--layers" : NULL);
+    char id[sizeof "sha256:" + 64];
 
-    if (!mkdtemp(dir))
-        return project_error(project, dir, "%s", strerror(errno));
-    file = pool_format(project, "%s/id", dir);
-    arguments = pool_pack(project, "[s, s, s, s*]", "build", "--iidfile", file,
-                          text_equals(find_builder(project), "buildah") ? "--layers" : NULL);
-    json_array_extend(arguments, value_at(image, "arguments"));
+    foreach_item (argument, own) {
+        if (argument_index + 1 == json_array_size(own)) /* The context comes last. */
+            json_array_extend(arguments, more);
+        json_array_append(arguments, argument);
+    }
     run_builder(project, arguments, text_at(image, "input"));
     file_read_text(file, id, sizeof id);
     unlink(file);
-    rmdir(dir);
     if (!text_starts_with(id, "sha256:"))
         return project_error(project, project_origin(project, image, NULL), "no image was built");
     return pool_format(project, "%s", id + strlen("sha256:"));
 }
 
+static void save(struct project *project, const char *id, const char *path)
+{
+    run_builder(project,
+                text_equals(find_builder(project), "buildah")
+                    ? pool_pack(project, "[s, s, s, s+]", "push", "--quiet", id, ARCHIVE, path)
+                    : pool_pack(project, "[s, s, s, s]", "save", "--output", path, id),
+                NULL);
+}
+
 /* ---- delivery */
+
+enum delivery {
+    DELIVERY_STORE,    /* The managers store the image. */
+    DELIVERY_REGISTRY, /* The builder pushes it to the operator's registry. */
+    DELIVERY_FILE,     /* The workers of a local lab read it from its directory, as in 0.3.0. */
+};
 
 static const char *archive_dir(struct deploy *deploy)
 {
@@ -90,20 +108,38 @@ static const char *archive_dir(struct deploy *deploy)
                                                    deploy->project->name));
 }
 
-static const char *save(struct project *project, const char *dir, const char *id)
+static bool uses_files(struct deploy *deploy)
 {
-    const char *path = pool_format(project, "%s/%s.tar", dir, id),
+    return deploy->plan->is_legacy && archive_dir(deploy);
+}
+
+/* A push needs an endpoint. If the caller may not read the settings, a project of 0.3.0 must have
+ * had a registry. */
+static enum delivery choose_delivery(struct deploy *deploy)
+{
+    const json_t *response;
+
+    if (contact_is_local(deploy->contact))
+        return uses_files(deploy) ? DELIVERY_FILE : DELIVERY_STORE;
+    response = call_unless(deploy, "*", CAIS "ListSettings", "{}");
+    if (!response)
+        return deploy->plan->is_legacy ? DELIVERY_REGISTRY : DELIVERY_STORE;
+    return value_at(array_find(value_at(response, "settings"), "name", "registry"), "value")
+               ? DELIVERY_REGISTRY
+               : DELIVERY_STORE;
+}
+
+static const char *deliver_file(struct deploy *deploy, const char *id)
+{
+    struct project *project = deploy->project;
+    const char *dir = archive_dir(deploy), *path = pool_format(project, "%s/%s.tar", dir, id),
                *draft = pool_format(project, "%s.new", path);
 
     if (access(path, F_OK) < 0) {
         unlink(draft);
         if (directory_make(dir) < 0)
             return project_error(project, NULL, "cannot create %s", dir);
-        run_builder(project,
-                    text_equals(find_builder(project), "buildah")
-                        ? pool_pack(project, "[s, s, s+]", "push", id, ARCHIVE, draft)
-                        : pool_pack(project, "[s, s, s, s]", "save", "--output", draft, id),
-                    NULL);
+        save(project, id, draft);
         if (!project_failed(project) && link(draft, path) < 0)
             project_error(project, path, "%s", strerror(errno));
         unlink(draft);
@@ -111,32 +147,18 @@ static const char *save(struct project *project, const char *dir, const char *id
     return pool_format(project, ARCHIVE "%s", path);
 }
 
-static const char *repository_name(struct project *project)
-{
-    scope(buffer_fini) struct buffer name = {0};
-
-    for (const char *at = plan_balancer_name(project); *at; at++)
-        if (!text_starts_with(at, "--"))
-            buffer_append(&name, at, 1);
-    return pool_format(project, "compose/%s", buffer_text(&name));
-}
-
-static const char *push(struct deploy *deploy, const char *id)
+static const char *deliver_to_registry(struct deploy *deploy, const char *id, const char *name)
 {
     struct project *project = deploy->project;
-    const char *name = repository_name(project), *uri, *token, *image, *insecure;
+    const char *uri = repository_ensure(deploy),
+               *token = text_at(call(deploy, ECR "GetAuthorizationToken", "{}"),
+                                "authorizationData.0.authorizationToken"),
+               *insecure;
     scope(buffer_fini) struct buffer login = {0};
 
-    call_unless(deploy, "*AlreadyExistsException", ECR "CreateRepository", "{s:s, s:O}",
-                "repositoryName", name, "tags", plan_tags(project, false));
-    uri = text_at(call(deploy, ECR "DescribeRepositories", "{s:[s]}", "repositoryNames", name),
-                  "repositories.0.repositoryUri");
-    token = text_at(call(deploy, ECR "GetAuthorizationToken", "{}"),
-                    "authorizationData.0.authorizationToken");
     if (!uri || !token || !base64_read(token, &login) ||
         !text_starts_with(buffer_text(&login), "AWS:"))
         return project_error(project, NULL, "cannot log in to the cluster's registry");
-    image = pool_format(project, "%s:%s", uri, id);
     /* docker allows plain HTTP on loopback by itself. */
     insecure = text_starts_with(uri, "127.") && !text_equals(find_builder(project), "docker")
                    ? "--tls-verify=false"
@@ -145,86 +167,171 @@ static const char *push(struct deploy *deploy, const char *id)
                 pool_pack(project, "[s, s*, s, s, s%]", "login", insecure, "--username=AWS",
                           "--password-stdin", uri, strcspn(uri, "/")),
                 buffer_text(&login) + strlen("AWS:"));
-    run_builder(project, pool_pack(project, "[s, s, s]", "tag", id, image), NULL);
-    run_builder(project, pool_pack(project, "[s, s*, s]", "push", insecure, image), NULL);
-    return image;
+    for (const char *const *tag = (const char *[]){id, name, NULL}; *tag; tag++) {
+        const char *image = pool_format(project, "%s:%s", uri, *tag);
+
+        run_builder(project, pool_pack(project, "[s, s, s]", "tag", id, image), NULL);
+        run_builder(project, pool_pack(project, "[s, s*, s]", "push", insecure, image), NULL);
+    }
+    return pool_format(project, "%s:%s", uri, id);
 }
 
-/* ---- the plan's images */
+static const char *deliver_to_store(struct deploy *deploy, const char *id, const char *name,
+                                    const char *service, const char *dir)
+{
+    struct project *project = deploy->project;
+    const char *path = pool_format(project, "%s/image.tar", dir), *reference = NULL;
+
+    save(project, id, path);
+    if (!project_failed(project))
+        reference = store_saved_image(
+            deploy, path,
+            pool_pack(project, "[s, s]",
+                      pool_format(project, LATEST_BUILD_PREFIX "%.100s", service), name));
+    unlink(path);
+    return reference;
+}
+
+/* ---- the plan's images. Each has the name of a KIND_IMAGE. */
 
 static bool is_built(struct deploy *deploy, const char *name)
 {
     return json_object_get(deploy->ids, plan_key(deploy->project, KIND_IMAGE, name));
 }
 
-/* As in Docker, an image is built again only on request, or here if its settings change. */
-static void find_earlier_build(struct deploy *deploy, const struct plan_service *service)
+static void check_build(struct deploy *deploy, const json_t *image)
+{
+    struct project *project = deploy->project;
+    const char *origin = project_origin(project, image, NULL);
+
+    if (project_failed(project))
+        return;
+    if (!find_builder(project))
+        project_error(project, origin,
+                      "needs podman, buildah or docker in PATH (COMPOSE_BUILDER chooses one)");
+    else if (deploy->plan->is_legacy && choose_delivery(deploy) == DELIVERY_STORE &&
+             cluster_has_low_level(deploy))
+        project_error(project, origin,
+                      "managers store images only after all of them are upgraded. Until then, this "
+                      "needs the setting registry, and --endpoint");
+}
+
+static void build_and_deliver(struct deploy *deploy, const char *name, json_t *arguments)
+{
+    struct project *project = deploy->project;
+    const json_t *image = json_object_get(deploy->plan->resources[KIND_IMAGE], name);
+    const char *service = text_at(image, "service"), *parent = getenv("TMPDIR"), *id,
+               *reference = NULL;
+    /* /tmp is often in memory, and images are large. */
+    scope(text_free) char *dir =
+        mem_format("%s/cais-build-XXXXXX", parent && *parent ? parent : "/var/tmp");
+
+    if (!mkdtemp(dir)) {
+        project_error(project, dir, "%s", strerror(errno));
+        return;
+    }
+    deploy_report(service, "building its image");
+    arguments = arguments ? pool_keep(project, json_copy(arguments)) : pool_pack(project, "[]");
+    /* In their default format, podman and buildah omit HEALTHCHECK. */
+    if (!deploy->plan->is_legacy && !text_equals(find_builder(project), "docker"))
+        json_array_append_new(arguments, json_string("--format=docker"));
+    id = build(project, image, arguments, dir);
+    if (id) {
+        const enum delivery delivery = choose_delivery(deploy);
+
+        reference = delivery == DELIVERY_FILE ? deliver_file(deploy, id)
+                    : delivery == DELIVERY_REGISTRY
+                        ? deliver_to_registry(deploy, id, name)
+                        : deliver_to_store(deploy, id, name, service, dir);
+    }
+    rmdir(dir);
+    set_text(deploy->ids, plan_key(project, KIND_IMAGE, name), reference);
+}
+
+/* Return the image of the service's definition, if that was built with the same settings. */
+static const char *find_deployed(struct deploy *deploy, const struct plan_service *service)
 {
     const char *current =
         text_at(json_object_get(deploy->services, service->ecs_name), "taskDefinition");
     const json_t *described = definition_find(deploy, current ? current : service->ecs_name);
 
-    if (!text_equals(tag_value(value_at(described, "tags"), BUILD_TAG), service->build))
+    return text_equals(tag_value(value_at(described, "tags"), BUILD_TAG), service->build)
+               ? text_at(described, "taskDefinition.containerDefinitions.0.image")
+               : NULL;
+}
+
+/* As in Docker, an image is built again only on request, or here if its settings change. The
+ * deployed name of an image is kept, because the registry's may have changed since. */
+static void find_earlier_build(struct deploy *deploy, const struct plan_service *service)
+{
+    const char *deployed = find_deployed(deploy, service),
+               *latest = uses_files(deploy) ? NULL : repository_find(deploy, service->build);
+    const bool is_current =
+        !latest || (deployed && text_ends_with(deployed, latest + strlen(deploy->repository)));
+
+    if (!deployed && !latest)
         return;
     set_text(deploy->ids, plan_key(deploy->project, KIND_IMAGE, service->build),
-             text_at(described, "taskDefinition.containerDefinitions.0.image"));
+             is_current ? deployed : latest);
     project_note(deploy->project, service->name,
                  "uses the image that was built earlier; --build builds it again");
 }
 
-/* A caller who may not read the settings learns this only from the push. */
-static bool lacks_registry(struct deploy *deploy)
+static bool always_builds(const struct deploy *deploy, const char *name)
 {
-    const json_t *response = call_unless(deploy, "*", CAIS "ListSettings", "{}");
-
-    return response &&
-           !value_at(array_find(value_at(response, "settings"), "name", "registry"), "value");
+    foreach_service (service, deploy->plan)
+        if (text_equals(service->build, name) &&
+            text_equals(text_at(service->model, "pull_policy"), "build"))
+            return !deploy->plan->is_legacy;
+    return false;
 }
 
 void images_check(struct deploy *deploy)
 {
-    struct project *project = deploy->project;
-
     foreach_service (service, deploy->plan)
-        if (service->build && !deploy->options.rebuilds)
+        if (service->build && !deploy->options.rebuilds && !always_builds(deploy, service->build))
             find_earlier_build(deploy, service);
-    foreach_member (image, deploy->plan->resources[KIND_IMAGE]) {
-        const char *origin = project_origin(project, image.value, NULL);
-
-        if (is_built(deploy, image.key) || project_failed(project))
-            continue;
-        if (!deploy->plan->is_lab && contact_is_local(deploy->contact))
-            project_error(project, origin, "pushing the image needs an access key: use --endpoint");
-        else if (!find_builder(project))
-            project_error(project, origin,
-                          "needs podman, buildah or docker in PATH (COMPOSE_BUILDER chooses one)");
-        else if (!archive_dir(deploy) && lacks_registry(deploy))
-            project_error(
-                project, origin,
-                "workers pull built images from a registry: run `cais settings set registry=URL`");
-    }
+    foreach_member (image, deploy->plan->resources[KIND_IMAGE])
+        if (!is_built(deploy, image.key))
+            check_build(deploy, image.value);
 }
 
 void images_apply(struct deploy *deploy)
 {
-    foreach_member (image, deploy->plan->resources[KIND_IMAGE]) {
-        const char *dir = archive_dir(deploy), *id;
+    foreach_member (image, deploy->plan->resources[KIND_IMAGE])
+        if (!is_built(deploy, image.key) && !project_failed(deploy->project))
+            build_and_deliver(deploy, image.key, NULL);
+}
 
-        if (is_built(deploy, image.key) || project_failed(deploy->project))
+void images_build(struct deploy *deploy, const json_t *services, json_t *arguments, bool pushes)
+{
+    struct project *project = deploy->project;
+
+    foreach_service (service, deploy->plan) {
+        if (!value_at(service->model, "build") || !json_object_get(services, service->name))
             continue;
-        deploy_report(text_at(image.value, "service"), "building its image");
-        id = build(deploy->project, image.value);
-        if (id)
-            set_text(deploy->ids, plan_key(deploy->project, KIND_IMAGE, image.key),
-                     dir ? save(deploy->project, dir, id) : push(deploy, id));
+        if (uses_files(deploy))
+            project_error(
+                project, NULL,
+                "in a lab, a project with the rules of version 0.3.0 is built only by up --build");
+        check_build(deploy, json_object_get(deploy->plan->resources[KIND_IMAGE], service->build));
+        if (project_failed(project))
+            return;
+        build_and_deliver(deploy, service->build, arguments);
+        if (pushes && value_at(service->model, "image"))
+            run_builder(project,
+                        pool_pack(project, "[s, O]", "push", value_at(service->model, "image")),
+                        NULL);
+        deploy_changed(deploy, service->name, "its image is built");
     }
 }
 
-void images_prune(struct deploy *deploy, const json_t *used)
+void images_prune(struct deploy *deploy, json_t *used)
 {
     const char *path = archive_dir(deploy);
     scope(directory_close) DIR *dir = NULL;
 
+    store_prune(deploy, used);
     if (!path || directory_open(path, &dir) < 0)
         return;
     for (const char *name; (name = directory_read(dir, NULL));)

@@ -19,7 +19,7 @@ static const json_t *newest_own(struct deploy *deploy, const char *family)
 }
 
 /* A caller who may not list the managers learns of a low level from a refused request. */
-static bool has_low_level(struct deploy *deploy)
+bool cluster_has_low_level(struct deploy *deploy)
 {
     const json_t *response = call_unless(deploy, "*AccessDenied*", CAIS "ListManagers", "{}");
 
@@ -41,7 +41,7 @@ bool project_is_legacy(struct deploy *deploy)
             return false;
         exists |= described != NULL;
     }
-    if (!has_low_level(deploy)) {
+    if (!cluster_has_low_level(deploy)) {
         if (!exists || deploy->options.upgrades)
             return false;
         project_warn(

@@ -1,0 +1,71 @@
+"""On three machines as `cais setup` leaves them, a built image needs no registry, and survives the loss of any one."""
+import os
+import shutil
+
+import pytest
+
+import guide
+import harness
+import site_cluster
+from site_cluster import wait_for
+from site_machine import SiteMachine
+from test_compose_images import write_source
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(site_cluster.missing() is not None, reason=str(site_cluster.missing()))]
+
+INJECTS_FAULTS = True
+COMPOSE = """services:
+  web:
+    build: .
+    init: true
+    ports: ["8080:80"]
+    healthcheck: {test: "true", interval: 1s}
+    deploy: {mode: global}
+"""
+
+
+class BareSite(site_cluster.Site):
+    def deploy(self):
+        pass
+
+
+def test_a_built_image_survives_the_loss_of_a_machine(tmp_path):
+    def build_on(machine, page):
+        (source / "page").write_text(page)
+        guide.shell(machine, f"cd {source} && {variables} cais compose build -q")
+
+    def blobs(machine):
+        return {file.name for file in machine.file("/var/lib/cais/manager/blobs").glob("*[0-9a-f]")}
+
+    def wait_for_page(machine, page):
+        def served():
+            (task,) = (each for each in site.describe() if each["availabilityZone"] == machine.name and each["lastStatus"] == "RUNNING")
+            return site.try_cais(f"exec {task['taskArn'].rpartition('/')[2]} -- head -c 3 /srv/index.html").stdout == page
+        harness.wait_until(f"{machine} runs the image with {page}", served, bound=site_cluster.RECOVERY_S, every=0.5)
+
+    source = tmp_path / "source"
+    source.mkdir()
+    variables = " ".join(f"{name}={value}" for name, value in write_source(source, tmp_path).items())
+    (source / "compose.yaml").write_text(COMPOSE)
+    with guide.site(tmp_path, "abc", SiteMachine) as made:
+        site = BareSite(made, has_clocks=False)
+        made.registry.stop()
+        a, b, c = site.machines.values()
+
+        # The machine that built the image is lost before any worker has pulled it.
+        build_on(a, "one" + os.urandom(10 << 20).hex())
+        a.cut_power()
+        shutil.rmtree(tmp_path / "images")
+        wait_for("the others have a leader", lambda: guide.shell(b, "cais workers list", check=False).returncode, 0)
+        (source / "page").write_text("not built")
+        guide.shell(b, f"cd {source} && {variables} cais compose up")
+        wait_for_page(c, "one")
+
+        # An image is built while it is away. It gets a copy when it returns, and then outlives the builder.
+        build_on(b, "two")
+        guide.shell(b, f"cd {source} && {variables} cais compose up")
+        a.power_on()
+        wait_for("the manager that has returned has all blobs", lambda: blobs(a), blobs(b))
+        b.cut_power()
+        wait_for_page(a, "two")
+        site.assert_no_node_crashed()
