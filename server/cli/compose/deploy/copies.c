@@ -12,6 +12,7 @@
 #include "proto/sigv4/canonical.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
+#include "server/cli/compose/deploy/store.h"
 #include "server/cli/compose/plan/pack.h"
 #include "server/cli/reply.h"
 #include "server/system/clock.h"
@@ -334,7 +335,9 @@ static json_t *upload(struct deploy *deploy, const json_t *copy, const char *nam
         budget->unpacked_bytes -= size;
         entries = as_secrets(deploy, name, (struct bytes){archive, len});
     } else {
-        entries = project_error(deploy->project, text_at(copy, "origin"), "is too large");
+        deploy_report(text_at(copy, "path"), "uploading");
+        entries = pool_pack(deploy->project, "[{s:s+, s:s?}]", "name", name, ",format:image",
+                            "valueFrom", store_directory(deploy, (struct bytes){archive, len}));
     }
     munmap(archive, len);
     return entries;
