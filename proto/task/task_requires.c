@@ -105,7 +105,7 @@ static bool needs_docker_labels(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     return definition_has_label(spec, STOP_SIGNAL_LABEL) ||
            definition_has_label(spec, GROUP_ADD_LABEL) ||
-           definition_has_label(spec, HOST_PORTS_LABEL);
+           definition_has_label(spec, HOST_PORTS_LABEL) || volume_subpaths_are_used(spec);
 }
 
 static bool needs_fluentbit(const Ecs__RegisterTaskDefinitionRequest *spec)

@@ -150,6 +150,30 @@ enum volume_use volume_use(const Ecs__RegisterTaskDefinitionRequest *definition,
     return use;
 }
 
+const char *volume_subpath(const Ecs__ContainerDefinition *container, const char *container_path)
+{
+    for (size_t i = 0; container_path && i < container->n_docker_labels; i++) {
+        const Ecs__MapEntry *label = container->docker_labels[i];
+
+        if (label->key && text_starts_with(label->key, SUBPATH_LABEL) &&
+            text_equals(label->key + strlen(SUBPATH_LABEL), container_path))
+            return label->value;
+    }
+    return NULL;
+}
+
+bool volume_subpaths_are_used(const Ecs__RegisterTaskDefinitionRequest *definition)
+{
+    for (size_t i = 0; i < definition->n_container_definitions; i++) {
+        const Ecs__ContainerDefinition *container = definition->container_definitions[i];
+
+        for (size_t j = 0; j < container->n_mount_points; j++)
+            if (volume_subpath(container, container->mount_points[j]->container_path))
+                return true;
+    }
+    return false;
+}
+
 bool volume_is_shared(const Ecs__Volume *volume)
 {
     const Ecs__DockerVolumeConfiguration *docker = volume->docker_volume_configuration;

@@ -40,6 +40,14 @@ uint64_t volume_size_limit(const Ecs__Volume *volume);
 /* Return whether VOLUME_SIZE_OPTION is absent, or is valid and a shared volume's only option. */
 bool volume_size_is_valid(const Ecs__DockerVolumeConfiguration *docker);
 
+/* A docker label of this name, followed by a mount point's containerPath, names the part of the
+ * volume that is mounted there. */
+#define SUBPATH_LABEL "cais.subpath:"
+
+/* Return that label's value, or NULL. */
+const char *volume_subpath(const Ecs__ContainerDefinition *container, const char *container_path);
+bool volume_subpaths_are_used(const Ecs__RegisterTaskDefinitionRequest *definition);
+
 /* Set on workers that can create managed EBS volumes. */
 #define EBS_ATTRIBUTE "ecs.capability.storage.ebs-task-volume-attach"
 

@@ -135,3 +135,19 @@ def test_large_directories_do_not_go_through_secrets(lab, project, keys):
     assert project.up()["changes"] == []
     project.up("--force-recreate")
     assert project.shell("web", "wc -c </srv/film") == str(size)
+
+
+@pytest.mark.slow
+def test_a_subpath_shows_only_a_part_of_the_volume(project):
+    def part(subpath, target, **keys):
+        return {"type": "volume", "source": "all", "target": target, "volume": {"subpath": subpath}, **keys}
+    services = {"parts": box(part("a/b", "/etc/one"), part("c", "/two", read_only=True)), "whole": box("all:/all", depends_on=["parts"])}
+    project.write(services, volumes={"all": None})
+    project.up()
+    assert project.shell("parts", "echo text >/etc/one/x; touch /two/y || ls /etc/one") == "x"
+    assert project.shell("whole", "ls /all; cat /all/a/b/x; ln -s .. /all/up").split() == ["a", "c", "text"]
+    project.write(services | {"file": box(part("a/b/x", "/x"))}, volumes={"all": None})
+    project.up()
+    assert project.shell("file", "cat /x") == "text"
+    project.write(services | {"job": box(part("up", "/x"), command="true", deploy={"mode": "replicated-job"})}, volumes={"all": None})
+    assert "leads out of the volume" in project.fails("--remove-orphans")

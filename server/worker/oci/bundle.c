@@ -33,6 +33,7 @@
 #include "server/worker/users/oci_user.h"
 #include "server/worker/volumes/file_systems.h"
 #include "server/worker/volumes/host_volumes.h"
+#include "server/worker/volumes/subpaths.h"
 #include "server/worker/volumes/volumes.h"
 #include "storage/files/file.h"
 
@@ -104,6 +105,8 @@ static char *resolve(const Supervise__Spec *spec, const Supervise__Container *co
         problem = oci_tmpfs_check(container->definition);
     if (!problem)
         problem = volumes_find(spec, container, &out->volumes);
+    if (!problem)
+        problem = subpaths_prepare(container, &out->volumes);
     if (!problem)
         problem = secret_files_parse(container->definition, &out->files);
     if (!problem)
@@ -371,6 +374,8 @@ const char *bundle_enter(const Supervise__Spec *spec, const Supervise__Container
     if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
         return "mount namespace";
     problem = first ? host_volumes_mount(spec, "../../volumes") : NULL;
+    if (first && !problem)
+        problem = subpaths_mount(container);
     if (problem)
         return errno = 0, problem;
     hide_hybrid_cgroup();

@@ -62,7 +62,7 @@ int host_volume_open(const Supervise__HostVolume *volume)
 }
 
 /* The OCI runtime would make the top mount read-only, but not its submounts. */
-static int mount_volume(const Supervise__HostVolume *volume, const char *target)
+int host_volume_mount(const Supervise__HostVolume *volume, const char *target)
 {
     struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
     scope(file_close) int source = host_volume_open(volume);
@@ -89,7 +89,8 @@ char *host_volumes_mount(const Supervise__Spec *spec, const char *dir)
     for (size_t i = 0; i < spec->n_host_volumes; i++) {
         const Supervise__HostVolume *volume = spec->host_volumes[i];
         scope(text_free) char *target = mem_format("%s/%s", dir, volume->volume);
-        int r = mkdir(dir, 0700) < 0 && errno != EEXIST ? -errno : mount_volume(volume, target);
+        int r =
+            mkdir(dir, 0700) < 0 && errno != EEXIST ? -errno : host_volume_mount(volume, target);
 
         if (r == -EXDEV)
             return mem_format("volume %s: a symbolic link is absolute or points outside %s (cais "

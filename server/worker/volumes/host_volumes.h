@@ -19,6 +19,9 @@ bool host_volumes_contain(const Supervise__Spec *spec, const char *name);
  * means that a symlink is absolute or escapes the allowed directory. */
 int host_volume_open(const Supervise__HostVolume *volume);
 
+/* Open a volume, and mount it at `target`, which is created. Returns 0 or -errno. */
+int host_volume_mount(const Supervise__HostVolume *volume, const char *target);
+
 /* Mount all such volumes in `dir`. Call in a private mount namespace. Return NULL, or the reason
  * why the container cannot start, which the caller frees. */
 char *host_volumes_mount(const Supervise__Spec *spec, const char *dir);

@@ -89,6 +89,8 @@ static char *copy_from_image(const Supervise__Container *container, const char *
 {
     char *problem;
 
+    if (volume_subpath(container->definition, path)) /* The image's files are not the volume's. */
+        return NULL;
     return secret_mounts_seed(container, path, volume, &problem)
                ? problem
                : copy_image_files(container, path, volume);

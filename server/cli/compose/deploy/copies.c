@@ -124,6 +124,7 @@ static json_t *survey(struct deploy *deploy, const json_t *copy)
 static bool is_filled(const struct deploy *deploy, const json_t *copy)
 {
     static const char *const others[] = {"claimed", "superseded", "removing", NULL};
+    const char *state = text_at(copy, "state");
 
     foreach_item (user, value_at(copy, "users")) {
         const json_t *service = json_object_get(deploy->services, text_at(user, "service"));
@@ -131,7 +132,7 @@ static bool is_filled(const struct deploy *deploy, const json_t *copy)
         if (reply_number(value_at(service, "deployments.0"), "runningCount") > 0)
             return true;
     }
-    return !text_in_list(reply_text(copy, "state"), others);
+    return state && !text_in_list(state, others);
 }
 
 /* Return a worker's copy of the volume if a task has filled it, or NULL. `name` may be NULL. */
@@ -155,9 +156,12 @@ static json_t *earlier_entries(struct project *project, const json_t *earlier, c
     if (value_at(copy, "volume") &&
         !json_equal(value_at(copy, "volume"), value_at(point, "sourceVolume")))
         return entries;
-    foreach_item (entry, value_at(container, "secrets"))
-        if (text_at(entry, "name") && text_starts_with(text_at(entry, "name"), start))
+    foreach_item (entry, value_at(container, "secrets")) {
+        const char *name = text_at(entry, "name");
+
+        if (name && text_starts_with(name, start))
             json_array_append(entries, entry);
+    }
     return entries;
 }
 

@@ -434,6 +434,29 @@ static void plan_short_tmpfs(struct compose_plan *plan, struct plan_service *ser
               take_mib(plan, sized, "size"), options);
 }
 
+static void plan_subpath(struct compose_plan *plan, struct plan_service *service, json_t *mount)
+{
+    struct project *project = plan->project;
+    const char *subpath = take_text(plan, mount, "volume.subpath");
+    const char *name = text_at(array_find(value_at(service->container, "mountPoints"),
+                                          "containerPath", text_at(mount, "target")),
+                               "sourceVolume");
+
+    if (!subpath || !*subpath)
+        return;
+    if (*subpath == '/' || strstr(pool_format(project, "/%s/", subpath), "/../"))
+        refuse(plan, mount, "volume.subpath", "must be a relative path without ..");
+    else if (service->database)
+        refuse(plan, mount, "volume.subpath", "is not supported with " DATABASE_KEY);
+    else if (json_is_true(value_at(json_object_get(plan->named_volumes, name), "inPool")))
+        refuse(plan, mount, "volume.subpath",
+               "is not supported in the pool: give the volume `" POOL_KEY ": false`");
+    set_add(json_object_get(plan->named_volumes, name), "staysOnWorker");
+    set_text(ensure_object(service->container, "dockerLabels"),
+             pool_format(project, SUBPATH_LABEL "%s", text_at(mount, "target")),
+             path_clean(project, pool_format(project, "/%s", subpath)) + 1);
+}
+
 static void plan_mount(struct compose_plan *plan, struct plan_service *service, json_t *mount)
 {
     const char *type = take_text(plan, mount, "type"), *target = take_text(plan, mount, "target");
@@ -446,6 +469,7 @@ static void plan_mount(struct compose_plan *plan, struct plan_service *service, 
         plan_bind(plan, service, mount);
     } else if (strcmp(type, "volume") == 0) {
         plan_volume(plan, service, mount);
+        plan_subpath(plan, service, mount);
     } else if (strcmp(type, "tmpfs") == 0) {
         const json_t *mode = take(plan, mount, "tmpfs.mode");
 
