@@ -325,6 +325,19 @@ def test_a_cluster_is_set_up_by_its_messages(tmp_path):
         wait_until("it runs on both", lambda: ecs.describe_services(services=["tied"])["services"][0]["runningCount"] == 2)
 
 
+def test_one_command_allows_what_a_compose_file_asks_of_the_machine(tmp_path):
+    (tmp_path / "compose.yaml").write_text("""services:
+      vpn: {image: nginx, cap_add: [NET_ADMIN], devices: [/dev/net/tun], privileged: true}
+      agent: {image: nginx, pid: host, volumes: ["/var/log:/logs:ro", /srv/data:/data]}""")
+    with installed(tmp_path, "a") as (site, a):
+        a.run("cais setup manager")
+        a.run("cais setup worker --allow-capabilities SYS_PTRACE")
+        dry_run = f"cais compose -p asks -f {tmp_path}/compose.yaml up --dry-run"
+        assert a.type(dry_run).count("cais setup") == 1 and "--allow-capabilities=SYS_PTRACE,NET_ADMIN" in a.screen
+        a.follow("that, run `cais setup worker --force%s`")
+        a.run(dry_run)
+
+
 def test_a_manager_behind_a_firewall_joins_by_ipv6(tmp_path):
     with installed(tmp_path, "ab") as (site, a, b):
         for terminal, number in ((a, 11), (b, 12)):

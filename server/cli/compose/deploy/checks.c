@@ -265,4 +265,5 @@ void deploy_check(struct deploy *deploy)
     check_services(deploy);
     links_check(deploy);
     databases_check(deploy);
+    placement_check(deploy);
 }

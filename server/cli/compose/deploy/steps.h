@@ -8,6 +8,9 @@
 /* checks.c: refuse a plan that this cluster cannot run, before anything is changed. */
 void deploy_check(struct deploy *deploy);
 
+/* placement.c: the last of those checks, which refuses what no worker can run. */
+void placement_check(struct deploy *deploy);
+
 /* rollout.c: start the services in the order of their dependencies, and wait for all. */
 void deploy_roll_out(struct deploy *deploy);
 
