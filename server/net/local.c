@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -97,4 +98,45 @@ void local_remove(const char *dir, const char *name)
     unlink(address.sun_path);
     if (dir_fd >= 0)
         close(dir_fd);
+}
+
+/* ---- passing descriptors */
+
+union files_message {
+    struct cmsghdr header;
+    char space[CMSG_SPACE(LOCAL_FILES_MAX * sizeof(int))];
+};
+
+int local_send_files(int socket, struct bytes message, const int *files, size_t count)
+{
+    union files_message control = {.space = {0}};
+    struct iovec payload = {(void *)(uintptr_t)message.base, message.len};
+    const struct msghdr whole = {.msg_iov = &payload,
+                                 .msg_iovlen = 1,
+                                 .msg_control = &control,
+                                 .msg_controllen = CMSG_SPACE(count * sizeof *files)};
+
+    control.header = (struct cmsghdr){.cmsg_len = CMSG_LEN(count * sizeof *files),
+                                      .cmsg_level = SOL_SOCKET,
+                                      .cmsg_type = SCM_RIGHTS};
+    memcpy(CMSG_DATA(&control.header), files, count * sizeof *files);
+    return sendmsg(socket, &whole, MSG_NOSIGNAL) < 0 ? err_new(-errno) : 0;
+}
+
+ssize_t local_receive_files(int socket, void *message, size_t size, int out_files[LOCAL_FILES_MAX])
+{
+    union files_message control;
+    struct iovec payload = {message, size};
+    struct msghdr whole = {.msg_iov = &payload,
+                           .msg_iovlen = 1,
+                           .msg_control = &control,
+                           .msg_controllen = sizeof control};
+    const ssize_t len = recvmsg(socket, &whole, MSG_CMSG_CLOEXEC);
+    const struct cmsghdr *header = len < 0 ? NULL : CMSG_FIRSTHDR(&whole);
+
+    for (size_t i = 0; i < LOCAL_FILES_MAX; i++)
+        out_files[i] = -1;
+    if (header && header->cmsg_type == SCM_RIGHTS)
+        memcpy(out_files, CMSG_DATA(header), header->cmsg_len - CMSG_LEN(0));
+    return len < 0 ? -errno : len;
 }

@@ -6,6 +6,10 @@
  */
 #pragma once
 
+#include <sys/types.h>
+
+#include "base/bytes.h"
+
 #define OPERATOR_SOCKET "operator.sock" /* In a manager's directory: HTTP. */
 #define ASK_SOCKET      "ask.sock"      /* In a manager's directory: proto/ask.proto. */
 #define ASK_PROTOCOL    "cais-ask/1"    /* ask.proto on an upgraded connection to the API. */
@@ -20,3 +24,12 @@ int local_dial(const char *dir, const char *name, int *out);
 
 /* Remove the socket, if it exists. */
 void local_remove(const char *dir, const char *name);
+
+enum { LOCAL_FILES_MAX = 4 };
+
+/* Send one message with 1 to LOCAL_FILES_MAX descriptors on a connected socket. */
+int local_send_files(int socket, struct bytes message, const int *files, size_t count);
+
+/* Receive one message, and return its length or -errno. The caller closes the descriptors in
+ * `out_files`, which are close-on-exec; its other items are -1, also after a failure. */
+ssize_t local_receive_files(int socket, void *message, size_t size, int out_files[LOCAL_FILES_MAX]);

@@ -27,6 +27,7 @@ FORKS = (
     "server/cli/commands/cmd_storage.c", "server/lab/network/processes/", "server/worker/files/unpack.c", "server/worker/images/image_unpack.c",
     "server/worker/images/image_source.c", "server/worker/lease/lease_guard.c",
     "server/worker/network/connect/connect_proxy.c", "server/worker/oci/pause_process.c", "server/worker/remote/exec_process.c",
+    "server/worker/remote/control_client.c",
     "server/worker/supervisor/", "server/worker/users/task_users_check.c", "server/worker/volumes/file_systems.c",
     "server/worker/volumes/jobs/step.c", "tests/",
 )

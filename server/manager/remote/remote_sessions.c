@@ -91,6 +91,30 @@ static void add_quoted(struct buffer *out, const char *text)
     }
 }
 
+/* Variables are omitted, because they may be passwords. */
+static void add_command(struct buffer *out, const Ask__Exec *exec)
+{
+    const Ask__Process *process = exec->process;
+    char *const *argv = process ? process->argv : exec->argv;
+    const size_t count = process ? process->n_argv : exec->n_argv;
+
+    if (exec->control) {
+        add_quoted(out, exec->control->attach    ? "(attach)"
+                        : exec->control->restart ? "(restart)"
+                                                 : "(stop)");
+        return;
+    }
+    if (process && *process->user) {
+        add_quoted(out, "(as ");
+        add_quoted(out, process->user);
+        add_quoted(out, ") ");
+    }
+    for (size_t i = 0; i < count; i++) {
+        add_quoted(out, i ? " " : "");
+        add_quoted(out, argv[i]);
+    }
+}
+
 /* Log who requested what, so that it can be traced later. */
 static void log_request(const struct remote_session *remote)
 {
@@ -110,10 +134,7 @@ static void log_request(const struct remote_session *remote)
         log_info("ask.began by=\"%s\" task=%s worker=%s", buffer_text(&by), task, remote->worker);
         return;
     }
-    for (size_t i = 0; i < question->exec->n_argv; i++) {
-        add_quoted(&command, i ? " " : "");
-        add_quoted(&command, question->exec->argv[i]);
-    }
+    add_command(&command, question->exec);
     add_quoted(&container, question->container);
     log_info("ask.exec by=\"%s\" task=%s container=\"%s\" worker=%s command=\"%s\"",
              buffer_text(&by), task, buffer_text(&container), remote->worker,

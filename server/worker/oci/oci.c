@@ -1,5 +1,6 @@
 #include "server/worker/oci/oci.h"
 
+#include <fcntl.h>
 #include <jansson.h>
 #include <signal.h>
 #include <stdio.h>
@@ -9,12 +10,14 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "proto/task/volume.h"
 #include "server/worker/oci/bundle.h"
 #include "server/worker/oci/oci_environment.h"
 #include "server/worker/oci/oci_json.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/checks/check_group.h"
+#include "server/worker/supervisor/control.h"
 #include "storage/files/file.h"
 
 enum { LINE_BYTES = 4096 };
@@ -140,22 +143,56 @@ static json_t *string_array(char **list, size_t count)
     return array;
 }
 
-/* Write the description of an additional process: the container's own, with different arguments and
- * terminal. It goes in a file because command lines are world-readable, and crun would take
- * environment variables there too. Returns an inheritable descriptor that the caller closes. */
-static int write_process(const Supervise__Container *container, char **argv, size_t argc,
-                         const char *term)
+static bool sets_home(char *const *variables, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (text_starts_with(variables[i], "HOME="))
+            return true;
+    return false;
+}
+
+/* As after execve(2), only root has capabilities. */
+static void set_user(const Supervise__Container *container, const struct oci_user *user,
+                     json_t *process)
+{
+    scope(text_free) char *home = mem_format("HOME=%s", user->home);
+    json_t *sets = json_object_get(process, "capabilities"), *groups = json_array();
+    json_auto_t *granted =
+        user->uid == 0 ? json_incref(json_object_get(sets, "bounding")) : json_array();
+
+    for (size_t i = 0; i < user->group_count; i++)
+        json_array_append_new(groups, json_integer(user->groups[i]));
+    json_object_set_new(process, "user",
+                        json_pack("{s:I, s:I, s:o}", "uid", (json_int_t)user->uid, "gid",
+                                  (json_int_t)user->gid, "additionalGids", groups));
+    json_object_set(sets, "effective", granted);
+    json_object_set(sets, "permitted", granted);
+    if (!sets_home(container->environment, container->n_environment) &&
+        !sets_home(container->image->environment, container->image->n_environment))
+        oci_environment_set(json_object_get(process, "env"), home);
+}
+
+/* Write the description of an additional process. It goes in a file because command lines are
+ * world-readable, and crun would take environment variables there too. Returns an inheritable
+ * descriptor that the caller closes. */
+static int write_process(const Supervise__Container *container, const struct oci_process *wanted)
 {
     scope(text_free) char *path = bundle_path(container, "config.json");
-    scope(text_free) char *term_variable = mem_format("TERM=%s", term ? term : "");
+    scope(text_free) char *term_variable = mem_format("TERM=%s", wanted->term ? wanted->term : "");
     int file = memfd_create("process", 0);
     json_t *config = oci_json_read(path);
     json_t *process = json_object_get(config, "process");
 
-    json_object_set_new(process, "args", string_array(argv, argc));
-    json_object_set_new(process, "terminal", json_boolean(term != NULL));
-    if (term)
+    json_object_set_new(process, "args", string_array(wanted->argv, wanted->argc));
+    json_object_set_new(process, "terminal", json_boolean(wanted->term != NULL));
+    if (wanted->term)
         oci_environment_set(json_object_get(process, "env"), term_variable);
+    if (wanted->user)
+        set_user(container, wanted->user, process);
+    if (wanted->directory)
+        json_object_set_new(process, "cwd", json_string_nocheck(wanted->directory));
+    for (size_t i = 0; i < wanted->environment_count; i++)
+        oci_environment_set(json_object_get(process, "env"), wanted->environment[i]);
     (void)oci_json_write(process, file); /* After an error the runtime reports the bad file. */
     json_decref(config);
     return file;
@@ -180,6 +217,9 @@ static size_t build_start_args(const Supervise__Spec *spec, const Supervise__Con
     if (process) {
         out[count++] = "--process";
         out[count++] = process;
+    } else if (container->terminal && control_needs_client(container)) {
+        out[count++] = "--console-socket";
+        out[count++] = CONSOLE_SOCKET;
     }
     if (grouped) {
         out[count++] = "--cgroup";
@@ -217,7 +257,8 @@ char *oci_start(const Supervise__Spec *spec, const Supervise__Container *contain
 char *oci_enter(const Supervise__Spec *spec, const Supervise__Container *container, char **argv,
                 size_t argc, const int output[2], int group, struct shim_child *out)
 {
-    scope(file_close) int process = write_process(container, argv, argc, NULL);
+    scope(file_close) int process =
+        write_process(container, &(struct oci_process){.argv = argv, .argc = argc});
     scope(text_free) char *path = mem_format("/proc/self/fd/%d", process);
     bool grouped = group >= 0 && check_group_is_inner();
     char *args[RUNTIME_ARGS_MAX];
@@ -230,12 +271,33 @@ char *oci_enter(const Supervise__Spec *spec, const Supervise__Container *contain
 
 /* ---- a process with the caller's standard streams */
 
-char **oci_attach(const Supervise__Spec *spec, const Supervise__Container *container, char **argv,
-                  size_t argc, const char *term)
+/* Replace the standard streams by /dev/null. Return the path of the former standard error. */
+static char *discard_streams(void)
 {
-    char *args[] = {spec->runtime, "--root", "../../runtime", "exec", "--process",
-                    NULL,          "--",     container->name, NULL};
+    scope(file_close) int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    char *errors = mem_format("/proc/self/fd/%d", dup(STDERR_FILENO));
 
-    args[5] = mem_format("/proc/self/fd/%d", write_process(container, argv, argc, term));
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+        dup2(null, fd);
+    return errors;
+}
+
+char **oci_attach(const Supervise__Spec *spec, const Supervise__Container *container,
+                  const struct oci_process *process)
+{
+    char *args[RUNTIME_ARGS_MAX] = {spec->runtime, "--root", "../../runtime"};
+    size_t count = 3;
+
+    if (process->is_detached) {
+        args[count++] = "--log";
+        args[count++] = discard_streams();
+    }
+    args[count++] = "exec";
+    if (process->is_detached)
+        args[count++] = "--detach";
+    args[count++] = "--process";
+    args[count++] = mem_format("/proc/self/fd/%d", write_process(container, process));
+    args[count++] = "--";
+    args[count++] = container->name;
     return mem_copy(args, sizeof args);
 }

@@ -12,6 +12,7 @@
 
 #include "proto/supervise.pb-c.h"
 #include "server/worker/supervisor/shim_exec.h"
+#include "server/worker/users/oci_user.h"
 
 enum { OCI_PROGRAMS = 5 };
 
@@ -34,9 +35,22 @@ char *oci_enter(const Supervise__Spec *spec, const Supervise__Container *contain
 char *oci_started(const Supervise__Spec *spec, const Supervise__Container *container, bool entered,
                   struct shim_child *runtime, int code, pid_t *out_pid);
 
-/* Build the OCI runtime command that runs another process in the container in the foreground. The
- * process uses the caller's standard streams, as a terminal of type `term` if that is set, and its
- * exit status becomes the runtime's. Execute the command in the bundle. The caller frees the
+/* Another process in a container. It has the container's settings, except for those that are not
+ * zero here. All pointers are borrowed. */
+struct oci_process {
+    char **argv;
+    size_t argc;
+    const char *term; /* The value of TERM, if its streams are a terminal. */
+    char **environment;
+    size_t environment_count;
+    const struct oci_user *user;
+    const char *directory;
+    bool is_detached;
+};
+
+/* Build the OCI runtime command that runs the process with the caller's standard streams. Its exit
+ * status becomes the runtime's. For a detached process the streams are replaced by /dev/null, and
+ * the runtime exits once it has started. Execute the command in the bundle. The caller frees the
  * NULL-terminated array. */
-char **oci_attach(const Supervise__Spec *spec, const Supervise__Container *container, char **argv,
-                  size_t argc, const char *term);
+char **oci_attach(const Supervise__Spec *spec, const Supervise__Container *container,
+                  const struct oci_process *process);

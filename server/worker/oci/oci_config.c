@@ -9,6 +9,7 @@
 #include "server/worker/oci/oci_environment.h"
 #include "server/worker/oci/oci_json.h"
 #include "server/worker/runtime/cgroup.h"
+#include "server/worker/supervisor/control.h"
 #include "server/worker/users/id_range.h"
 
 enum {
@@ -160,9 +161,10 @@ static json_t *process(const struct oci_config *config, json_t *capabilities)
     const Supervise__Container *container = config->container;
     const Ecs__ContainerDefinition *definition = container->definition;
 
-    return json_pack("{s:b, s:o, s:o, s:o, s:s, s:o, s:o, s:b}", "terminal", 0, "user",
-                     user(config), "args", arguments(config), "env", oci_environment_new(config),
-                     "cwd", directory(container), "capabilities",
+    return json_pack("{s:b, s:o, s:o, s:o, s:s, s:o, s:o, s:b}", "terminal",
+                     container->terminal && control_needs_client(container), "user", user(config),
+                     "args", arguments(config), "env", oci_environment_new(config), "cwd",
+                     directory(container), "capabilities",
                      capability_sets(capabilities, config->uid == 0), "rlimits",
                      process_limits(definition), "noNewPrivileges",
                      config->forbids_root || forbids_new_privileges(definition));

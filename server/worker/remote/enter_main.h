@@ -7,6 +7,10 @@
  */
 #pragma once
 
+/* With `--request` as the first argument, a packed Exec (ask.proto) in this descriptor replaces the
+ * command. */
+enum { ENTER_REQUEST_FD = 3 };
+
 /* Returns only on failure, with an exit status and a message on standard error: 126 if there is no
  * such container, 127 if the command cannot be started. */
 int enter_main(int argc, char **argv);

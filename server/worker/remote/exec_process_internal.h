@@ -43,6 +43,7 @@ struct exec {
     unsigned ticks;
     bool may_send;
     bool is_running;
+    bool is_control; /* The command ends with the task, and may have output left by then. */
     bool is_input_open;
     bool is_end_sent; /* The end frame was sent on this connection. */
     bool is_closing;

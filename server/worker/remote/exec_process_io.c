@@ -342,7 +342,8 @@ static void on_tick(uv_timer_t *timer)
     bool task_is_over = task_dir_lock_holder(".") == 0;
 
     exec->ticks++;
-    if (task_is_over || (!exec->conn && !exec->is_lost && exec->ticks > KILL_TICKS))
+    if ((task_is_over && !exec->is_control) ||
+        (!exec->conn && !exec->is_lost && exec->ticks > KILL_TICKS))
         signal_group(exec, SIGKILL);
     else if (exec->may_send)
         send_end_if_done(exec);
@@ -386,6 +387,7 @@ struct exec *exec_new(const struct exec_config *config, const Ask__Question *req
 
     exec->config = *config;
     exec->master = -1;
+    exec->is_control = request->exec->control != NULL;
     exec->task = mem_string(request->task);
     uv_timer_init(config->loop, &exec->timer);
     exec->timer.data = exec;

@@ -6,12 +6,14 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/must.h"
+#include "server/worker/remote/enter_main.h"
 #include "server/worker/remote/exec_process_internal.h"
 #include "server/worker/remote/terminal.h"
 #include "server/worker/runtime/task_dir.h"
@@ -74,14 +76,37 @@ static int use_pipes(struct exec *exec, uv_stdio_container_t stdio[3], int child
     return err_up(r);
 }
 
-/* Build the arguments "cais enter [--tty TERM] CONTAINER COMMAND …". The caller frees the array. */
+/* Return whether `cais enter` needs more of the request than its arguments. */
+static bool is_extended(const Ask__Exec *requested)
+{
+    return requested->process || requested->control;
+}
+
+/* Return a descriptor of the packed request, which the caller closes, or -errno. */
+static int open_request(const Ask__Exec *requested)
+{
+    scope(buffer_fini) struct buffer packed = {0};
+    int fd = memfd_create("request", MFD_CLOEXEC);
+
+    if (fd < 0)
+        return err_new(-errno);
+    ask__exec__pack(requested, buffer_extend(&packed, ask__exec__get_packed_size(requested)));
+    if (pwrite(fd, packed.base, packed.len, 0) == (ssize_t)packed.len)
+        return fd;
+    close(fd);
+    return err_new(-ENOMEM);
+}
+
+/* Build the arguments of `cais enter` (enter_main.h). The caller frees the array. */
 static char **build_args(const struct exec *exec, const Ask__Exec *requested)
 {
-    char **args = mem_new_array(char *, requested->n_argv + 6);
+    char **args = mem_new_array(char *, requested->n_argv + 7);
     size_t count = 0;
 
     args[count++] = "cais";
     args[count++] = "enter";
+    if (is_extended(requested))
+        args[count++] = "--request";
     if (requested->terminal) {
         args[count++] = "--tty";
         args[count++] = *requested->term ? requested->term : "xterm";
@@ -94,13 +119,15 @@ static char **build_args(const struct exec *exec, const Ask__Exec *requested)
 
 static int spawn(struct exec *exec, const Ask__Exec *requested, int child_fds[3])
 {
-    uv_stdio_container_t stdio[3] = {0};
+    scope(file_close) int request = is_extended(requested) ? open_request(requested) : -1;
+    uv_stdio_container_t stdio[] = {
+        [ENTER_REQUEST_FD] = {.flags = UV_INHERIT_FD, .data.fd = request}};
     uv_process_options_t options = {
         .file = "/proc/self/exe",
         .exit_cb = exec_on_exit,
         .flags = UV_PROCESS_DETACHED, /* Its own session, and so its own process group. */
         .stdio = stdio,
-        .stdio_count = 3,
+        .stdio_count = ENTER_REQUEST_FD + (request >= 0),
     };
     int r = requested->terminal ? use_terminal(exec, requested->terminal, stdio, child_fds)
                                 : use_pipes(exec, stdio, child_fds);
@@ -164,9 +191,11 @@ static void choose_container(struct exec *exec, const Supervise__Spec *spec, con
 
 void exec_choose_container(struct exec *exec, const Ask__Question *request)
 {
+    const Ask__Process *process = request->exec->process;
+    const size_t count = process ? process->n_argv : request->exec->n_argv;
     Supervise__Spec *spec;
 
-    if (request->exec->n_argv == 0 || request->exec->n_argv > COMMAND_ARGS_MAX) {
+    if ((count == 0 && !request->exec->control) || count > COMMAND_ARGS_MAX) {
         exec->problem = mem_string("a command is required");
     } else if (task_dir_lock_holder(".") == 0 || task_dir_read_spec(".", &spec) != 0) {
         exec->problem = mem_format("task %s is not running", request->task);

@@ -18,6 +18,7 @@
  *     CONTAINER.health.log  output of its health checks
  *     connect.cfg, connect.sock   files of its Service Connect proxy (connect_proxy.h)
  *     exec-SESSION.sock     socket of a `cais exec` command (exec_process.h)
+ *     shim.sock             operators' requests to the supervisor of containers (control.h)
  *     shim.log              the supervisor's own messages, normally empty
  *   DIR/ended/ID/         only the logs of a stopped task (ended_logs.h)
  *

@@ -64,6 +64,8 @@ void container_init(struct container *container, const Supervise__Spec *task,
     for (int i = 0; i < CONTAINER_LOGS; i++)
         container->logs[i] = (struct log_stream){.ends = {-1, -1}, .file.fd = -1};
     container->input[0] = container->input[1] = -1;
+    container->stop_timeout_ms = spec->stop_timeout_ms;
+    control_init(&container->control);
     container->oom.fd = container->oom.events = -1;
 }
 
@@ -75,6 +77,7 @@ void container_fini(struct container *container)
     for (int i = 0; i < 2; i++)
         file_close(container->input[i]);
     oom_watch_close(&container->oom);
+    control_complete(&container->control, NULL);
 }
 
 static int open_logs(struct container *container)
@@ -168,6 +171,9 @@ static char *launch(struct container *container)
         return mem_format("standard streams: %s", strerror(-r));
     if (!container->spec->n_argv && !*container->task->runtime)
         return mem_string("no command: the task definition has neither entryPoint nor command");
+    if (container->control.streams[0] >= 0)
+        return launch_main(container->task, container->spec, container->control.streams,
+                           &container->main);
     return launch_main(container->task, container->spec,
                        (const int[]){terminal ? logs[0].ends[1] : container->input[0],
                                      logs[0].ends[1], logs[terminal ? 0 : 1].ends[1]},
@@ -193,7 +199,7 @@ static uint64_t send_stop_signal(const struct container *container)
     bool has_effect = !image || shares_processes(container) || stop_signal_has_effect(pid, number);
 
     kill(stop_signal_is_handled(pid, number) ? pid : -pid, number);
-    return has_effect ? container->spec->stop_timeout_ms : 0;
+    return has_effect ? container->stop_timeout_ms : 0;
 }
 
 /* ---- memory */
@@ -255,6 +261,10 @@ static void on_started(struct container *container)
         container->kill_at_ms = container->started_ms + send_stop_signal(container);
         return;
     }
+    if (container->control.is_restarting) {
+        report->restart_count = 0; /* As in Docker, it counts those since an operator's. */
+        control_complete(&container->control, NULL);
+    }
     report->state = STATE__TASK_STATE__TASK_RUNNING;
     health_begin(&container->health, spec->health_check, container->started_ms);
     report->health = container->health.state;
@@ -265,6 +275,7 @@ void container_fail(struct container *container, char *reason)
     container->report->state = STATE__TASK_STATE__TASK_STOPPED;
     message_set_text(&container->report->reason,
                      mem_format("CannotStartContainerError: %s", reason));
+    control_complete(&container->control, container->control.is_restarting ? reason : NULL);
     free(reason);
 }
 
@@ -411,6 +422,8 @@ bool container_tick(struct container *container, uint64_t now_ms, uint64_t *next
             lower_deadline(next_ms, now_ms + LOG_BLOCKED_MS);
     lower_deadline(next_ms, container_driver_due_ms(container, now_ms));
     if (!container->main.pid) {
+        if (container_is_waiting(container))
+            lower_deadline(next_ms, container->control.attach_by_ms);
         if (container_is_waiting(container) && container->report_wait_at_ms > now_ms)
             lower_deadline(next_ms, container->report_wait_at_ms);
         if (container_is_waiting(container))
@@ -473,6 +486,8 @@ static enum container_event main_exited(struct container *container, int code)
     container->report->state = STATE__TASK_STATE__TASK_STOPPED;
     container->report->has_exit_code = true;
     container->report->exit_code = code;
+    if (!container->control.is_restarting)
+        control_complete(&container->control, NULL);
     return CONTAINER_ENDED;
 }
 

@@ -15,6 +15,7 @@
 #include "server/worker/firelens/send_queue.h"
 #include "server/worker/logs/log_stream.h"
 #include "server/worker/supervisor/checks/health.h"
+#include "server/worker/supervisor/control.h"
 #include "server/worker/supervisor/launch.h"
 #include "server/worker/supervisor/oom_watch.h"
 
@@ -36,9 +37,11 @@ struct container {
     uint64_t restart_delay_ms;  /* The last one, with RESTART_LABEL. */
     uint64_t report_wait_at_ms; /* When to start reporting what it is waiting for. */
     uint64_t
-        start_deadline_ms;  /* When to kill an OCI runtime that has not started the container. */
-    uint64_t kill_at_ms;    /* When to send SIGKILL; 0: no stop was requested. */
-    uint64_t kill_check_ms; /* When to kill a check that timed out; 0: none has. */
+        start_deadline_ms;    /* When to kill an OCI runtime that has not started the container. */
+    uint64_t kill_at_ms;      /* When to send SIGKILL; 0: no stop was requested. */
+    uint64_t kill_check_ms;   /* When to kill a check that timed out; 0: none has. */
+    uint32_t stop_timeout_ms; /* The spec's, unless an operator has replaced it. */
+    struct control control;
     struct health health;
     struct oom_watch oom;     /* Unused for plain processes. */
     uint64_t oom_check_at_ms; /* When to read the kernel's OOM kill count; 0: not needed. */

@@ -11,6 +11,7 @@
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -23,6 +24,7 @@
 #include "server/worker/oci/task_setup.h"
 #include "server/worker/runtime/cgroup.h"
 #include "server/worker/runtime/task_dir.h"
+#include "server/worker/supervisor/control.h"
 #include "server/worker/supervisor/footprint.h"
 #include "server/worker/supervisor/fork_server.h"
 #include "server/worker/supervisor/process.h"
@@ -222,8 +224,9 @@ static int supervise(struct shim *shim)
     int r = publish_state(shim); /* From here on the agent knows that the task is supervised. */
 
     while (r == 0 && !shim_task_is_finished(shim->task)) {
-        struct pollfd fds[1 + SHIM_TASK_POLLS] = {{.fd = shim->signals, .events = POLLIN}};
-        size_t count = 1;
+        struct pollfd fds[2 + SHIM_TASK_POLLS] = {{.fd = shim->signals, .events = POLLIN},
+                                                  {.fd = shim->socket, .events = POLLIN}};
+        size_t count = 2;
         int timeout_ms;
 
         if (check_lease(shim) && !shim->preparing)
@@ -232,10 +235,12 @@ static int supervise(struct shim *shim)
         r = publish_state(shim);
         if (r < 0 || shim_task_is_finished(shim->task))
             break;
-        count += shim_task_poll(shim->task, fds + 1);
+        count += shim_task_poll(shim->task, fds + count);
         wait_for_events(shim, fds, count, min_timeout(timeout_ms, retry_delay_ms(shim)));
         check_lease(shim); /* Before logs, which may block, and before a container is restarted. */
         shim_task_read_logs(shim->task);
+        if (fds[1].revents)
+            shim_task_read_requests(shim->task, shim->socket);
         handle_signals(shim);
     }
     return err_up(r);
@@ -252,6 +257,18 @@ static int open_signals(void)
     sigaddset(&set, NETWORK_PUBLIC_SIGNAL);
     sigprocmask(SIG_SETMASK, &set, NULL);
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/* Open the socket that notifies the agent, and for containers also receives requests. The task can
+ * run without those. */
+static int open_socket(const Supervise__Spec *spec)
+{
+    static const struct sockaddr_un own = {.sun_family = AF_UNIX, .sun_path = CONTROL_SOCKET};
+    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+    if (*spec->runtime && fchmod(fd, 0600) == 0)
+        (void)bind(fd, (const struct sockaddr *)&own, sizeof own);
+    return fd;
 }
 
 /* Write an error to shim.log. Returns r. */
@@ -321,7 +338,7 @@ static int run(Supervise__Spec *spec, const struct footprint *footprint)
                         .shrink_by_ms = clock_steady_ms() + IDLE_MS};
     int r;
 
-    shim.socket = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    shim.socket = open_socket(spec);
     shim.signals = open_signals();
     if (shim.signals < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         return err_new(-errno);

@@ -432,26 +432,25 @@ static char *format_exec_error(struct exec_error exec_error)
     return mem_format("%s%s%s: %s", exec_error.what, *subject ? " " : "", subject, strerror(errno));
 }
 
-/* Chown the standard streams to the container's user where permitted. A failure only matters to
- * commands that open /dev/stdout. */
-static void chown_streams(const Supervise__Container *container)
+void shim_chown_streams(const Supervise__Container *container)
 {
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
         chown_stream(fd, container);
 }
 
 char *shim_exec_in_place(const Supervise__Spec *spec, const Supervise__Container *container,
-                         char **argv, size_t argc, const char *term)
+                         const struct oci_process *process)
 {
     const char *failed = set_signals();
 
-    chown_streams(container);
+    shim_chown_streams(container);
     if (!failed && *spec->runtime)
         return format_exec_error(
-            exec_runtime(spec, container, oci_attach(spec, container, argv, argc, term), false));
+            exec_runtime(spec, container, oci_attach(spec, container, process), false));
     if (!failed)
         failed = set_process_context(spec, container, false);
     if (failed)
         return format_exec_error((struct exec_error){failed, ""});
-    return format_exec_error(exec_program(container, null_terminated(argv, argc), term));
+    return format_exec_error(
+        exec_program(container, null_terminated(process->argv, process->argc), process->term));
 }

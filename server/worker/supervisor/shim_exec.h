@@ -40,8 +40,14 @@ char *shim_enter_runtime(const Supervise__Spec *spec, const Supervise__Container
 /* Close `error_fd`. Return why the exec failed, or NULL. The caller frees the result. */
 char *shim_child_end(struct shim_child *child);
 
+/* Chown this process's standard streams to the container's user where permitted. A failure only
+ * matters to commands that open /dev/stdout. */
+void shim_chown_streams(const Supervise__Container *container);
+
+struct oci_process;
+
 /* Replace this process with a command in the container's context, like shim_enter(), but with the
- * current standard streams. `term` is the value of TERM if they are a terminal, or NULL. Call in
- * the task's directory. Returns only on failure, with an error message that the caller frees. */
+ * current standard streams. A plain process uses only its arguments and `term`. Call in the task's
+ * directory. Returns only on failure, with an error message that the caller frees. */
 char *shim_exec_in_place(const Supervise__Spec *spec, const Supervise__Container *container,
-                         char **argv, size_t argc, const char *term);
+                         const struct oci_process *process);

@@ -476,6 +476,10 @@ static bool try_container(struct shim_task *task, struct container *container)
             return true;
         }
     }
+    if (control_awaits_client(container, now_ms)) {
+        start_failed(task, container, !container_is_waiting(container));
+        return false;
+    }
     if (container->started_ms && container->report->exit_code != 0)
         listen_wait_begin(&task->listen_wait, task->spec, now_ms);
     start_container(task, container);
@@ -561,6 +565,13 @@ static void container_ended(struct shim_task *task, struct container *container)
         ran_out_of_memory(task) && !killed_by_us && container->report->exit_code == 128 + SIGKILL;
 
     task->changed = true;
+    if (!task->stopping && container->control.is_restarting) {
+        container->kill_at_ms = container->restart_delay_ms = 0;
+        container->stop_timeout_ms = container->spec->stop_timeout_ms;
+        start_container(task, container);
+        update_health(task);
+        return;
+    }
     if (!task->stopping && container_may_restart(container, clock_steady_ms())) {
         start_container(task, container);
         update_health(task);
@@ -650,6 +661,12 @@ void shim_task_read_logs(struct shim_task *task)
         container_on_oom_event(&task->containers[i]);
     }
     connect_proxy_drain_log(task->proxy);
+}
+
+void shim_task_read_requests(struct shim_task *task, int socket)
+{
+    while (control_receive(socket, task->containers, task->count))
+        task->changed = true;
 }
 
 bool shim_task_is_finished(const struct shim_task *task)

@@ -61,6 +61,9 @@ size_t shim_task_poll(const struct shim_task *task, struct pollfd out[SHIM_TASK_
 /* Copy containers' output to their logs, and read OOM events. */
 void shim_task_read_logs(struct shim_task *task);
 
+/* Handle the operators' requests that have arrived at this socket (control.h). */
+void shim_task_read_requests(struct shim_task *task, int socket);
+
 /* Return whether no container is running and none will be started. */
 bool shim_task_is_finished(const struct shim_task *task);
 
