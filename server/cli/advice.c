@@ -54,13 +54,16 @@ static const struct buffer *flags_for(const char *words)
     return is_one_of(words, of_cluster) ? &cluster_flags : NULL;
 }
 
-/* Return how much of the command comes before the added flags. What follows "--" belongs to another
- * program, and a final --worker would take the first added flag as its value. */
+/* Return how much of the command comes before the added flags. What follows "--", or the service
+ * of `compose run` and `exec`, belongs to another program, and a final --worker would take the
+ * first added flag as its value. */
 static size_t length_before_flags(const char *words)
 {
     static const char open_flag[] = " --worker";
     const char *rest = strstr(words, " -- ");
 
+    if (text_starts_with(words, "compose run ") || text_starts_with(words, "compose exec "))
+        return (size_t)(strchr(words + strlen("compose "), ' ') - words);
     if (rest)
         return (size_t)(rest - words);
     return strlen(words) - (text_ends_with(words, open_flag) ? strlen(open_flag) : 0);

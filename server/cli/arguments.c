@@ -25,7 +25,10 @@ static void on_argument(struct argp_state *state, char *text)
     const struct parsing *parsing = state->input;
 
     add_positional(state, text);
-    while (parsing->arguments->in_order && parsing->count > 1 && state->next < state->argc)
+    if (!parsing->arguments->in_order ||
+        (parsing->count == 1 && !parsing->arguments->stops_at_first))
+        return;
+    while (state->next < state->argc)
         add_positional(state, state->argv[state->next++]);
 }
 

@@ -21,6 +21,7 @@ struct arguments {
     /* Everything after the second positional argument is positional, even if it starts with a
      * dash. */
     bool in_order;
+    bool stops_at_first; /* With `in_order`: the same after the first. */
 };
 
 enum { ARGUMENTS_FLAGS = 40 };

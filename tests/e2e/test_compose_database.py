@@ -134,6 +134,21 @@ def test_an_unchanged_project_changes_nothing_and_is_shown(shop):
     assert "state=primary" in shop.run("logs")
 
 
+@pytest.mark.slow
+def test_exec_enters_the_primary_and_restart_restarts_the_members(shop):
+    query = ("exec", "db", "sh", "-c", "cat /proc/[0-9]*/cmdline; true")  # Only a primary has a WAL writer.
+    assert "walwriter" in shop.run(*query)
+    started = shop.sql("SELECT pg_postmaster_start_time()")
+    shop.run("restart", "db")
+    shop.visitor.wait_served()
+    assert shop.sql("SELECT pg_postmaster_start_time()") != started
+    assert "walwriter" in shop.run(*query)
+    assert "RDS cannot stop" in shop.run("stop", "--json", "db", status=1)
+    shop.run("run", "db", "true", status=1)
+    assert shop.run("run", "--no-deps", "app", "psql", "-h", "db", "-U", "shop-owner", "orders", "-Atc", "SELECT 1") == "1\n"
+    assert shop.up("--no-deps", "app")["changes"] == []
+
+
 def test_the_old_volume_is_never_used_silently(shop):
     assert "the current data is in the DB instance shop-db" in shop.define().fails()
     shop.write({"renamed": shop.db | {KEY: True}}, volumes={"data": {}}, networks={"back": {}}, secrets={"password": {"environment": "PASSWORD"}})

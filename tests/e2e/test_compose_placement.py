@@ -63,8 +63,9 @@ def test_services_compete_for_the_workers(project):
     assert "services.c: the workers have space for 0" in project.fails("--dry-run")
 
 
+@pytest.mark.slow
 def test_a_label_is_advised_and_its_loss_does_not_fail_an_unchanged_up(project):
-    project.write({"app": constrained("node.labels.disk == ssd", healthcheck={"test": "true"})})
+    project.write({"app": constrained("node.labels.disk == ssd", healthcheck={"test": "true", "interval": "200ms"})})
     terminal = advice.Terminal(project.lab.directory, project.lab.client().meta.endpoint_url)
     terminal.show(project.fails("--dry-run"))
     terminal.follow("; `aws ecs put-attributes")

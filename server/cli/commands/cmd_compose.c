@@ -33,8 +33,9 @@ static int up_main(int argc, char **argv)
     scope(compose_run_fini) struct compose_run run = {0};
     const char *scales[COMPOSE_NAMES_MAX];
     bool shows_notes = false;
+    const char *names[COMPOSE_NAMES_MAX];
     size_t scale_count = 0;
-    bool is_detached;
+    bool is_detached, omits_dependencies = false;
     json_t *counts;
     const struct flag flags[] = {
         {"scale", "SERVICE=COUNT", "Override a service's number of tasks",
@@ -46,6 +47,8 @@ static int up_main(int argc, char **argv)
          FLAG_AT(&run.options.recreates)},
         {"create-volumes", NULL, "Create the external volumes that do not exist",
          FLAG_AT(&run.options.creates_volumes)},
+        {"no-deps", NULL, "Omit the services on which the named ones depend",
+         FLAG_AT(&omits_dependencies)},
         {"remove-orphans", NULL, "Remove the project's services that are not in the file",
          FLAG_AT(&run.options.removes_orphans)},
         {"renew-anon-volumes", NULL, "Delete anonymous volumes, and restart their services",
@@ -62,11 +65,14 @@ static int up_main(int argc, char **argv)
         compose_timeout_flag(&run),
     };
 
-    compose_parse(
+    run.read.services = names;
+    run.read.service_count = compose_parse(
         &run, argc, argv,
-        (struct arguments){flags, sizeof flags / sizeof *flags,
+        (struct arguments){flags, sizeof flags / sizeof *flags, .usage = "[SERVICE...]",
                            .doc = "Create or update the project's services, wait until they run, "
-                                  "and print their addresses."},
+                                  "and print their addresses. If services are named, only they and "
+                                  "their dependencies change.",
+                           .positional = names, .max = COMPOSE_NAMES_MAX},
         true);
     run.notes = shows_notes ? COMPOSE_WARNINGS_AND_NOTES : COMPOSE_WARNINGS_AND_COUNT;
     project_read(&run.project, &run.read);
@@ -77,6 +83,8 @@ static int up_main(int argc, char **argv)
     counts = parse_scales(&run.project, scales, scale_count);
     if (!compose_find_cluster(&run))
         return compose_finish_change(&run, NULL, NULL);
+    for (size_t i = 0; i < run.read.service_count; i++)
+        plan_select(&run.plan, names[i], !omits_dependencies);
     deploy_build_plan(&run.plan, run.contact, &run.options, counts);
     compose_print_notes(&run);
     deploy_init(&run.deploy, &run.plan, run.contact, &run.options);
@@ -217,7 +225,9 @@ static int config_main(int argc, char **argv)
 /* As in Docker, flags may come before the command. All of them have a value, except --json. */
 static void move_command_first(int argc, char **argv)
 {
-    static char file_flag[] = "--file";
+    /* After some commands, these letters mean something else. */
+    static char *const spellings[][2] = {
+        {"-f", "--file"}, {"-p", "--project-name"}, {"-d", "--dir"}};
     int at = 1;
 
     while (at < argc && argv[at][0] == '-' && argv[at][1]) {
@@ -225,8 +235,9 @@ static void move_command_first(int argc, char **argv)
                                    ? !strchr(argv[at], '=') && strcmp(argv[at], "--json") != 0
                                    : !argv[at][2];
 
-        if (strcmp(argv[at], "-f") == 0) /* After `logs`, it would mean --follow. */
-            argv[at] = file_flag;
+        for (size_t i = 0; i < sizeof spellings / sizeof *spellings; i++)
+            if (strcmp(argv[at], spellings[i][0]) == 0)
+                argv[at] = spellings[i][1];
         at += 1 + has_value;
     }
     if (at < argc) {
@@ -240,10 +251,16 @@ static void move_command_first(int argc, char **argv)
 int compose_main(int argc, char **argv)
 {
     static const struct cli_command commands[] = {
-        {"up", NULL, "create or update the services, and print their addresses", up_main},
+        {"up", "[SERVICE...]", "create or update the services, and print their addresses", up_main},
         {"down", NULL, "remove everything except volumes", down_main},
         {"ps", "[SERVICE...]", "list the services and their conditions", ps_main},
         {"logs", "[SERVICE...]", "print the services' output", compose_logs_main},
+        {"run", "SERVICE [COMMAND...]", "run a command in a new task of a service",
+         compose_run_main},
+        {"exec", "SERVICE COMMAND...", "run a command in a running task", compose_exec_main},
+        {"restart", "[SERVICE...]", "restart the services' programs", compose_restart_main},
+        {"stop", "[SERVICE...]", "stop the services' tasks", compose_stop_main},
+        {"start", "[SERVICE...]", "start the services that were stopped", compose_start_main},
         {"build", "[SERVICE...]", "build images, and store them in the cluster",
          compose_build_main},
         {"pull", "[SERVICE...]", "resolve the tags of images again", compose_pull_main},

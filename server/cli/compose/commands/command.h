@@ -59,5 +59,12 @@ int compose_finish(struct compose_run *run);
 /* Like compose_finish(), for a command that changes the project. `summary` may be NULL. */
 int compose_finish_change(struct compose_run *run, json_t *summary, const char *done_text);
 
+/* ---- the commands that have a file of their own */
+
+int compose_run_main(int argc, char **argv);
+int compose_exec_main(int argc, char **argv);
+int compose_restart_main(int argc, char **argv);
+int compose_stop_main(int argc, char **argv);
+int compose_start_main(int argc, char **argv);
 int compose_build_main(int argc, char **argv);
 int compose_pull_main(int argc, char **argv);

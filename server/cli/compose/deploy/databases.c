@@ -227,11 +227,12 @@ json_t *databases_remove(struct deploy *deploy, bool with_named)
             remove_instance(deploy, database.value);
         } else if (!plan_find(deploy->plan, service)) {
             json_array_append(kept, database.value);
-            project_warn(project, service,
-                         "keeps running as the DB instance %s, with its data; `down --volumes` "
-                         "deletes it if the file has this service, unless it has "
-                         "DeletionProtection",
-                         id);
+            if (!json_object_get(deploy->plan->omitted, database.key))
+                project_warn(project, service,
+                             "keeps running as the DB instance %s, with its data; `down --volumes` "
+                             "deletes it if the file has this service, unless it has "
+                             "DeletionProtection",
+                             id);
         }
     }
     return kept;
@@ -407,6 +408,22 @@ void database_apply(struct deploy *deploy, const struct plan_service *service,
         update_instance(deploy, service, described, tags_of(deploy, service, definition));
     else
         create_instance(deploy, service, tags_of(deploy, service, definition));
+}
+
+void database_restart(struct deploy *deploy, const json_t *described)
+{
+    const char *id = text_at(described, ID);
+    const char *awaited = pool_format(deploy->project, "the DB instance %s to be available", id);
+
+    call(deploy, RDS "RebootDBInstance", "{s:s}", ID, id);
+    for (const uint64_t start_ms = clock_steady_ms(); deploy_pause(deploy, start_ms, awaited);) {
+        json_auto_t *current = describe(deploy, id);
+
+        if (has_status(current, "available"))
+            return;
+        if (!current || has_status(current, "failed"))
+            project_error(deploy->project, NULL, "the DB instance %s has failed, or is gone", id);
+    }
 }
 
 /* ---- watching */

@@ -167,7 +167,7 @@ json_t *definition_newest(struct deploy *deploy, const struct plan_service *serv
 
     if (!deploy->families)
         deploy->families = list_families(deploy);
-    if (!array_contains(deploy->families, value_at(service->definition, "family")))
+    if (!array_contains(deploy->families, pool_pack(deploy->project, "s", service->ecs_name)))
         return NULL;
     described = definition_find(deploy, service->ecs_name);
     arn = described ? NULL : text_at(list_revisions(deploy, service->ecs_name, "INACTIVE"), "0");
@@ -278,10 +278,11 @@ static void prune_family(struct deploy *deploy, const char *family, bool keeps_p
     const json_t *service = json_object_get(deploy->services, family);
     json_t *arns = list_revisions(deploy, family, "ACTIVE");
     const size_t active_count = json_array_size(arns);
-    const size_t kept =
-        service || json_object_get(deploy->databases, family) || plan_find_ecs(deploy->plan, family)
-            ? MIN(active_count, REVISIONS_KEPT)
-            : 0;
+    const size_t kept = service || json_object_get(deploy->databases, family) ||
+                                plan_find_ecs(deploy->plan, family) ||
+                                json_object_get(deploy->plan->omitted, family)
+                            ? MIN(active_count, REVISIONS_KEPT)
+                            : 0;
 
     json_array_extend(arns, list_revisions(deploy, family, "INACTIVE"));
     foreach_item (item, arns) {

@@ -34,10 +34,15 @@ static json_t *remove_obsolete(struct deploy *deploy, bool with_orphans)
 
     foreach_member (actual, deploy->services) {
         const struct plan_service *planned = plan_find_ecs(deploy->plan, actual.key);
+        const bool is_omitted = planned
+                                    ? planned->is_one_off
+                                    : json_object_get(deploy->plan->omitted, actual.key) != NULL;
 
         if (!text_equals(text_at(actual.value, "status"), "ACTIVE") ||
-            (planned ? planned->is_job : with_orphans)) {
+            (!is_omitted && (planned ? planned->is_job : with_orphans))) {
             json_array_append(obsolete, actual.value);
+        } else if (is_omitted) {
+            json_array_append(orphans, actual.value);
         } else if (!planned) {
             json_array_append(orphans, actual.value);
             project_warn(deploy->project, actual.key,
@@ -111,6 +116,9 @@ static void attempt_up(struct deploy *deploy)
     deploy_roll_out(deploy);
     if (json_array_size(deploy->changes) > 0)
         pins_read(deploy);
+    foreach_service (service, deploy->plan)
+        if (service->is_one_off) /* Its definition is yet to come, and old tasks may still run. */
+            return;
     resources_prune(deploy, orphans);
     definitions_prune(deploy, true);
 }

@@ -65,8 +65,8 @@ static const char *find_task(struct deploy *deploy, const struct plan_service *s
     return NULL;
 }
 
-static const char *run_task(struct deploy *deploy, const struct plan_service *service,
-                            const char *definition)
+const char *job_run(struct deploy *deploy, const struct plan_service *service,
+                    const char *definition)
 {
     struct project *project = deploy->project;
     const json_t *planned = plan_resolve(project, service->request, deploy->ids), *response;
@@ -110,7 +110,7 @@ const char *job_start(struct deploy *deploy, const struct plan_service *service,
         task = find_task(deploy, service, arn, "STOPPED");
     if (task)
         return task;
-    return run_task(
+    return job_run(
         deploy, service,
         text_at(definition_ensure_pinned(deploy, service), "taskDefinition.taskDefinitionArn"));
 }

@@ -371,14 +371,19 @@ void deploy_roll_out(struct deploy *deploy)
     uint64_t start_ms = 0;
 
     for (size_t i = 0; i < plan->service_count; i++) {
-        all[i] = (struct progress){.service = &plan->services[i],
-                                   .definition = definition_ensure(deploy, &plan->services[i])};
+        all[i].service = &plan->services[i];
+        if (!all[i].service->is_one_off)
+            all[i].definition = definition_ensure(deploy, all[i].service);
         if (!all[i].service->is_job && !all[i].service->database)
             service_prepare(deploy, all[i].service, arn_of(&all[i]));
     }
     for (const char *awaited = ""; awaited && !project_failed(deploy->project);) {
         for (struct progress *one = all; one->service; one++)
             if (one->phase == PHASE_WAITING && may_start(plan, all, one->service)) {
+                if (one->service->is_one_off) { /* The caller starts it. */
+                    free(all);
+                    return;
+                }
                 start_ms = clock_steady_ms();
                 start(deploy, one);
             }

@@ -97,8 +97,7 @@ void service_prepare(struct deploy *deploy, const struct plan_service *service,
         return;
     if (service->is_daemon)
         json_object_set_new(request, "placementConstraints",
-                            json_pack("[{s:s, s:s}]", "type", "memberOf", "expression",
-                                      "attribute:compose.nowhere exists"));
+                            json_pack("[{s:s, s:s}]", "type", "memberOf", "expression", NOWHERE));
     else
         json_object_set_new(request, "desiredCount", json_integer(0));
     disable_breaker(request);
@@ -121,6 +120,13 @@ static void update_tags(struct deploy *deploy, const struct plan_service *servic
             !(has_lease && text_equals(text_at(tag, "key"), LOST_AFTER_TAG)))
             call(deploy, ECS "TagResource", "{s:s, s:[O]}", "resourceArn",
                  text_at(actual, "serviceArn"), "tags", tag);
+}
+
+void service_forget_stop(struct deploy *deploy, const json_t *described)
+{
+    if (tag_value(value_at(described, "tags"), STOPPED_TAG))
+        call(deploy, ECS "UntagResource", "{s:s, s:[s]}", "resourceArn",
+             text_at(described, "serviceArn"), "tagKeys", STOPPED_TAG);
 }
 
 /* The circuit breaker is set with each change, and so does not count as one. */
@@ -172,6 +178,7 @@ const json_t *service_apply(struct deploy *deploy, const struct plan_service *se
     const char *action;
 
     update_tags(deploy, service, actual, value_at(request, "tags"));
+    service_forget_stop(deploy, actual);
     json_object_del(request, "tags");
     json_object_del(request, "serviceName");
     json_object_del(request, "schedulingStrategy");

@@ -16,6 +16,9 @@ void deploy_roll_out(struct deploy *deploy);
 
 /* ---- services.c. `definition` is an ARN. */
 
+#define NOWHERE     "attribute:compose.nowhere exists" /* The constraint of a daemon without tasks. */
+#define STOPPED_TAG "compose:stopped" /* The number of tasks that a service had before `stop`. */
+
 void services_list(struct deploy *deploy);
 
 /* Return the descriptions of the service's running tasks, or NULL. */
@@ -29,6 +32,9 @@ void service_prepare(struct deploy *deploy, const struct plan_service *service,
 const json_t *service_apply(struct deploy *deploy, const struct plan_service *service,
                             const char *definition);
 
+/* Remove STOPPED_TAG, if the service has it. */
+void service_forget_stop(struct deploy *deploy, const json_t *described);
+
 /* Delete a list of described services, and wait until their tasks have stopped. */
 void services_remove(struct deploy *deploy, json_t *services);
 
@@ -37,6 +43,10 @@ void services_remove(struct deploy *deploy, json_t *services);
 /* Return the ARN of the job's task, after starting one if needed, or NULL if it has completed. */
 const char *job_start(struct deploy *deploy, const struct plan_service *service,
                       const json_t *definition);
+
+/* Start a task of the definition with this ARN, whatever has run before. Return its ARN. */
+const char *job_run(struct deploy *deploy, const struct plan_service *service,
+                    const char *definition);
 
 /* Return whether the task has succeeded, and record that. Its failure is an error. */
 bool job_poll(struct deploy *deploy, const struct plan_service *service, const char *task);
@@ -67,6 +77,9 @@ void database_apply(struct deploy *deploy, const struct plan_service *service,
 /* Return NULL if the instance is available, after giving it the service's name, or else what it
  * does. Its failure is an error. */
 const char *database_poll(struct deploy *deploy, const struct plan_service *service);
+
+/* Restart the members of a described instance, and wait until it is available again. */
+void database_restart(struct deploy *deploy, const json_t *described);
 
 /* Finish the deletions that have begun. `with_named` also deletes the instances that the files
  * name. Return the others that the plan lacks. */

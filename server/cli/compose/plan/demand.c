@@ -19,7 +19,8 @@ static const char *namespace_key(const json_t *definition, const char *name)
     return text_equals(text_at(definition, "networkMode"), "host") ? "network_mode" : "extra_hosts";
 }
 
-static json_t *need_of_host_item(struct project *project, const json_t *definition, const struct host_item *item)
+static json_t *need_of_host_item(struct project *project, const json_t *definition,
+                                 const struct host_item *item)
 {
     static const char *const words[HOST_KINDS][2] = {
         [HOST_PATH] = {"volumes", "the path"},
@@ -89,8 +90,8 @@ json_t *demand_of(struct project *project, json_t *definition, const json_t *ser
     ProtobufCMessage *message = NULL;
     uint32_t cpu = 0, memory = 0, gpus = 0;
 
-    if (!text || json_parse_known(&ecs__register_task_definition_request__descriptor, text_bytes(text),
-                            &message, &problem) != 0)
+    if (!text || json_parse_known(&ecs__register_task_definition_request__descriptor,
+                                  text_bytes(text), &message, &problem) != 0)
         return NULL;
     spec = (const Ecs__RegisterTaskDefinitionRequest *)message;
     for (size_t i = 0, count = task_definition_requires(spec, required); i < count; i++)

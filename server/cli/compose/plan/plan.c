@@ -58,6 +58,8 @@ const char *plan_key(struct project *project, enum kind kind, const char *name)
 json_t *plan_resource(struct compose_plan *plan, enum kind kind, const char *name, json_t *resource)
 {
     json_object_set(plan->resources[kind], name, resource);
+    if (plan->user)
+        set_add(ensure_object(plan->users, plan_key(plan->project, kind, name)), plan->user);
     return pool_pack(plan->project, "{s:s}", "$ref", plan_key(plan->project, kind, name));
 }
 
@@ -257,6 +259,9 @@ void plan_init(struct compose_plan *plan, struct project *project, bool is_lab)
                                   .named_volumes = pool_pack(project, "{}"),
                                   .written = pool_pack(project, "{}"),
                                   .node_addresses = pool_pack(project, "{}"),
+                                  .selected = pool_pack(project, "{}"),
+                                  .omitted = pool_pack(project, "{}"),
+                                  .users = pool_pack(project, "{}"),
                                   .taken = pool_pack(project, "{}")};
     for (size_t kind = 0; kind < KIND_COUNT; kind++)
         plan->resources[kind] = pool_pack(project, "{}");
@@ -341,9 +346,11 @@ void plan_build(struct compose_plan *plan, json_t *scales)
         plan_find_written(plan);
     foreach_service (service, plan)
         for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+            plan->user = service->ecs_name;
             steps[i].run(plan, service);
             plan_validate(plan, service, steps[i].key);
         }
+    plan->user = NULL;
     plan_anchor(plan);
     foreach_service (service, plan) {
         plan_database(plan, service);
@@ -353,4 +360,5 @@ void plan_build(struct compose_plan *plan, json_t *scales)
         if (!text_starts_with(section.key, "x-"))
             foreach_member (entry, section.value)
                 refuse_untaken(plan, entry.value);
+    plan_omit_unselected(plan);
 }

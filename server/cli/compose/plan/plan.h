@@ -61,6 +61,7 @@ struct plan_service {
     json_t *database;
     const char *build; /* The name of its KIND_IMAGE, or NULL. */
     bool is_job;       /* It runs once, as a task. */
+    bool is_one_off;   /* A job that `run` starts, beside any service of that name. */
     bool is_daemon, writes_data;
     bool is_server;           /* It has ports or a health check, so it is not meant to complete. */
     const char *pull_policy;  /* May be NULL. */
@@ -91,6 +92,10 @@ struct compose_plan {
     json_t *named_volumes;
     json_t *written;        /* The set of local directories that are volumes. Empty if is_legacy. */
     json_t *node_addresses; /* Address -> origin, of those in `ports` that a node must have. */
+    json_t *selected;       /* The set of the only services to deploy, or empty for all. */
+    json_t *omitted;        /* The set of the others' ECS names. They are not in `services`. */
+    json_t *users;    /* plan_key() -> the set of the ECS names of the services that need it. */
+    const char *user; /* The one that is being planned, or NULL. */
     json_t *taken;
 };
 
@@ -101,6 +106,9 @@ struct compose_plan {
 /* Create an empty plan, and fill it. `scales` maps services to counts from --scale. */
 void plan_init(struct compose_plan *plan, struct project *project, bool is_lab);
 void plan_build(struct compose_plan *plan, json_t *scales);
+
+/* Call before plan_build(), to limit the plan to the services of such calls. */
+void plan_select(struct compose_plan *plan, const char *name, bool with_dependencies);
 
 static inline void plan_fini_scoped(struct compose_plan *plan)
 {

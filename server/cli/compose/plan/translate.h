@@ -45,6 +45,9 @@ const char *origin_at(struct compose_plan *plan, json_t *object, const char *pat
 json_t *plan_resource(struct compose_plan *plan, enum kind kind, const char *name,
                       json_t *resource);
 
+/* select.c: the last step of plan_build(). */
+void plan_omit_unselected(struct compose_plan *plan);
+
 /* Return why the API would refuse the request, or NULL. */
 const char *plan_problem_of(struct project *project, const ProtobufCMessageDescriptor *type,
                             json_t *request);

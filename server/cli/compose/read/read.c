@@ -126,11 +126,26 @@ void project_read_name(struct project *project, const struct read_options *optio
         read_trees(project, options);
 }
 
+static json_t *enabled_profiles(struct project *project, const struct read_options *options)
+{
+    json_t *profiles =
+        list_option(project, options->profiles, options->profile_count, "COMPOSE_PROFILES", ',');
+
+    for (size_t i = 0; i < options->service_count; i++) {
+        const json_t *service =
+            json_object_get(value_at(project->model, "services"), options->services[i]);
+
+        if (!service)
+            project_error(project, NULL, "the files have no service %s", options->services[i]);
+        json_array_extend(profiles, value_at(service, "profiles"));
+    }
+    return profiles;
+}
+
 void project_read(struct project *project, const struct read_options *options)
 {
     foreach_item (tree, read_trees(project, options))
         compose_file_merge(project, tree);
     if (!project_failed(project))
-        model_complete(project, list_option(project, options->profiles, options->profile_count,
-                                            "COMPOSE_PROFILES", ','));
+        model_complete(project, enabled_profiles(project, options));
 }

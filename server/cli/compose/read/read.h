@@ -13,6 +13,8 @@ struct read_options {
     const char *files[READ_REPEATS_MAX]; /* "-" is standard input. */
     const char *env_files[READ_REPEATS_MAX], *profiles[READ_REPEATS_MAX];
     size_t file_count, env_file_count, profile_count;
+    const char *const *services; /* These must exist, and their profiles are enabled. */
+    size_t service_count;
 };
 
 /* Find the files, and set the project's name, directory, variables and model. */
