@@ -29,3 +29,20 @@ struct tar_source {
 };
 
 char *tar_pack(const struct tar_source *source);
+
+/* Return the name for the top entry of a copy of this path: its last component, or "." if only a
+ * directory's contents are meant. The caller frees the result. */
+char *tar_top_name(const char *path);
+
+/* Extract the archive from `fd`, with or without gzip. If `destination` is a directory, the entries
+ * go into it. Otherwise the top entry gets that name, unless `needs_directory`. A directory never
+ * replaces anything else, nor the reverse, and a file is replaced only by a complete one. No entry
+ * is written outside `destination`. Changes the working directory. */
+struct tar_target {
+    int fd;
+    const char *destination;
+    bool needs_directory;
+    bool keeps_owners; /* Otherwise new entries belong to this process's user. */
+};
+
+char *tar_unpack(const struct tar_target *target);

@@ -258,6 +258,7 @@ int compose_main(int argc, char **argv)
         {"run", "SERVICE [COMMAND...]", "run a command in a new task of a service",
          compose_run_main},
         {"exec", "SERVICE COMMAND...", "run a command in a running task", compose_exec_main},
+        {"cp", "SOURCE DESTINATION", "copy files to or from a service", compose_cp_main},
         {"restart", "[SERVICE...]", "restart the services' programs", compose_restart_main},
         {"stop", "[SERVICE...]", "stop the services' tasks", compose_stop_main},
         {"start", "[SERVICE...]", "start the services that were stopped", compose_start_main},

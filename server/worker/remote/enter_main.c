@@ -17,6 +17,8 @@
 #include "server/worker/supervisor/shim_exec.h"
 #include "server/worker/volumes/file_systems.h"
 #include "storage/files/file.h"
+#include "proto/task/copy_command.h"
+#include "server/worker/remote/copy_files.h"
 
 enum { EXIT_NO_CONTAINER = 126, EXIT_NOT_STARTED = 127 };
 
@@ -128,6 +130,11 @@ static int enter(bool has_request, const char *term, char **args, size_t count)
         return fail("the container does not exist yet", EXIT_NO_CONTAINER);
     if (has_request)
         return run_request(spec, container, term);
+    if (strcmp(args[1], COPY_COMMAND) == 0) {
+        const char *problem = copy_files_run(container, args + 2);
+
+        return problem ? fail(problem, 1) : 0;
+    }
     return fail(shim_exec_in_place(spec, container, &process), EXIT_NOT_STARTED);
 }
 

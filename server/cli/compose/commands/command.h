@@ -68,3 +68,4 @@ int compose_stop_main(int argc, char **argv);
 int compose_start_main(int argc, char **argv);
 int compose_build_main(int argc, char **argv);
 int compose_pull_main(int argc, char **argv);
+int compose_cp_main(int argc, char **argv);

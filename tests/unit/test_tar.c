@@ -1,0 +1,146 @@
+/* The rules of `docker cp`, through an archive in a file. */
+#include <fcntl.h>
+#include <sys/mman.h>
+
+#include "base/mem.h"
+#include "base/text.h"
+#include "server/system/tar.h"
+#include "storage/files/file.h"
+#include "tests/unit/cases.h"
+#include "tests/unit/scratch.h"
+
+enum { LONG_AGO = 1500000000, LARGE_BYTES = 200000 };
+
+static void put(const char *path, const char *text)
+{
+    ck_assert_int_eq(file_write(path, O_CREAT | O_TRUNC, 0640, text_bytes(text)), 0);
+}
+
+static void make_tree(void)
+{
+    scratch_make();
+    ck_assert_int_eq(chdir(scratch), 0);
+    ck_assert(mkdir("dir", 0750) == 0 && mkdir("there", 0755) == 0);
+    put("file", "new");
+    put("old", "old");
+    put("dir/inner", "new");
+    ck_assert(symlink("file", "link") == 0 && symlink("there", "to-there") == 0);
+}
+
+SUITE(.set_up = make_tree, .tear_down = scratch_remove);
+
+static int append_block(void *context, struct bytes block)
+{
+    return file_write_all(*(int *)context, block);
+}
+
+/* Return a descriptor at the start of the archive. */
+static int packed(const char *path, const char *name, bool follows_link)
+{
+    int fd = memfd_create("archive", 0);
+
+    ck_assert_pstr_eq(tar_pack(&(struct tar_source){.path = path,
+                                                    .name = name,
+                                                    .follows_link = follows_link,
+                                                    .write = append_block,
+                                                    .context = &fd}),
+                      NULL);
+    lseek(fd, 0, SEEK_SET);
+    return fd;
+}
+
+/* Closes `fd`. The caller frees the result. */
+static char *unpacked(int fd, const char *destination)
+{
+    char *problem = tar_unpack(&(struct tar_target){.fd = fd, .destination = destination});
+
+    close(fd);
+    ck_assert_int_eq(chdir(scratch), 0);
+    return problem;
+}
+
+static void expect_text(const char *path, const char *expected)
+{
+    char text[16];
+
+    file_read_text(path, text, sizeof text);
+    ck_assert_str_eq(text, expected);
+}
+
+static const struct {
+    const char *from, *to;
+    const char *result, *problem; /* The path that then has the text "new", or the refusal. */
+} copies[] = {
+    {"file", "missing", "missing"},
+    {"file", "old", "old"},
+    {"file", "there", "there/file"},
+    {"file", "to-there", "there/file"},
+    {"link", "missing", "missing"},
+    {"dir", "missing", "missing/inner"},
+    {"dir", "missing/", "missing/inner"},
+    {"dir", "there", "there/dir/inner"},
+    {"dir/", "there", "there/dir/inner"},
+    {"dir/.", "there", "there/inner"},
+    {"dir/.", "missing", "missing/inner"},
+    {"file", "missing/", .problem = "No such file"},
+    {"file", "missing/below", .problem = "No such file"},
+    {"dir", "old", .problem = "is not a directory"},
+};
+
+TEST(the_destination_is_chosen_as_by_docker, .rows = ROWS(copies))
+{
+    scope(text_free) char *name = tar_top_name(copies[_i].from);
+    scope(text_free) char *problem = unpacked(packed(copies[_i].from, name, false), copies[_i].to);
+
+    if (copies[_i].problem) {
+        ck_assert_msg(problem && strstr(problem, copies[_i].problem), "%s", problem);
+        expect_text("old", "old");
+    } else {
+        ck_assert_pstr_eq(problem, NULL);
+        expect_text(copies[_i].result, "new");
+    }
+}
+
+TEST(modes_and_times_are_kept_except_those_of_the_destination)
+{
+    struct stat status;
+
+    utimensat(AT_FDCWD, "dir/inner", (struct timespec[]){{LONG_AGO, 0}, {LONG_AGO, 0}}, 0);
+    ck_assert_pstr_eq(unpacked(packed("dir/.", ".", false), "there"), NULL);
+    ck_assert_int_eq(stat("there/inner", &status), 0);
+    ck_assert(status.st_mtime == LONG_AGO && (status.st_mode & ALLPERMS) == 0640);
+    ck_assert(stat("there", &status) == 0 && (status.st_mode & ALLPERMS) == 0755);
+}
+
+TEST(a_link_is_followed_only_on_request, .rows = 2)
+{
+    struct stat status;
+
+    ck_assert_pstr_eq(unpacked(packed("link", "link", _i), "there"), NULL);
+    ck_assert(lstat("there/link", &status) == 0 && S_ISREG(status.st_mode) == _i);
+}
+
+TEST(an_interrupted_copy_leaves_the_old_file)
+{
+    scope(text_free) char *problem = NULL;
+    int fd;
+
+    ck_assert_int_eq(truncate("file", LARGE_BYTES), 0);
+    fd = packed("file", "file", false);
+    ck_assert_int_eq(ftruncate(fd, LARGE_BYTES / 2), 0);
+    problem = unpacked(fd, "old");
+    ck_assert_ptr_nonnull(problem);
+    expect_text("old", "old");
+}
+
+static const char *const outside_names[] = {"../old", "up/old"};
+
+TEST(no_entry_is_written_outside_the_destination, .rows = ROWS(outside_names))
+{
+    scope(text_free) char *problem = NULL;
+
+    ck_assert_int_eq(symlink("..", "there/up"), 0);
+    problem = unpacked(packed("file", outside_names[_i], false), "there");
+    ck_assert_ptr_nonnull(problem);
+    expect_text("old", "old");
+}
