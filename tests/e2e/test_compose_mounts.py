@@ -1,5 +1,6 @@
 """What becomes of the local files and directories that services mount."""
 import os
+import re
 
 import pytest
 
@@ -151,3 +152,17 @@ def test_a_subpath_shows_only_a_part_of_the_volume(project):
     assert project.shell("file", "cat /x") == "text"
     project.write(services | {"job": box(part("up", "/x"), command="true", deploy={"mode": "replicated-job"})}, volumes={"all": None})
     assert "leads out of the volume" in project.fails("--remove-orphans")
+
+
+@pytest.mark.slow
+def test_confined_workers_give_the_time_zone_and_a_line_for_other_paths(fresh_lab, image, tmp_path, monkeypatch):
+    monkeypatch.setenv("CAIS_ALLOW_HOST_PATHS", "none")
+    fresh_lab.up(*LAB)
+    project = compose.Project(fresh_lab, tmp_path / "app", IMAGE=image)
+    zone = ("/etc/localtime:/etc/localtime:ro", "/etc/timezone:/etc/timezone:ro")
+    project.write({"web": box(*zone, "/srv/wiki:/data")})
+    refusal = project.fails()
+    assert "PATHS=/srv/wiki" in refusal and "/etc/" not in refusal
+    project.write({"web": box(*zone, re.search('instead, write "(.*)"', refusal)[1])})
+    project.up()
+    assert project.shell("web", "touch /data/x && ls /data") == "x" and len(compose.volumes(fresh_lab)) == 1

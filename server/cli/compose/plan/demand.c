@@ -19,6 +19,20 @@ static const char *namespace_key(const json_t *definition, const char *name)
     return text_equals(text_at(definition, "networkMode"), "host") ? "network_mode" : "extra_hosts";
 }
 
+/* Return how a path that is written becomes a volume instead, or "". A relative path needs no
+ * entry under `volumes`, and those of nested paths stay nested. */
+static const char *volume_advice(struct project *project, const json_t *definition,
+                                 const struct host_item *item)
+{
+    json_t *points = value_at(definition, "containerDefinitions.0.mountPoints");
+    const json_t *point = item->volume ? array_find(points, "sourceVolume", item->volume) : NULL;
+
+    if (!point || item->read_only)
+        return "";
+    return pool_format(project, "; for a new volume instead, write \"./volumes%s:%s\"", item->name,
+                       text_at(point, "containerPath"));
+}
+
 static json_t *need_of_host_item(struct project *project, const json_t *definition,
                                  const struct host_item *item)
 {
@@ -36,7 +50,8 @@ static json_t *need_of_host_item(struct project *project, const json_t *definiti
         return NULL;
     return pool_pack(project, "{s:s, s:s, s:s, s:s, s:s+}", "query", buffer_text(&query), "key",
                      key ? key : namespace_key(definition, item->name), "text",
-                     pool_format(project, "allows %s %s", words[item->kind][1], item->name),
+                     pool_format(project, "allows %s %s%s", words[item->kind][1], item->name,
+ volume_advice(project, definition, item)),
                      "setting", host_access_setting(item->kind), "item", item->name,
                      item->read_only ? ":ro" : "");
 }
