@@ -52,9 +52,9 @@ static const char *confine_to(const Supervise__Container *container)
 
     if (root < 0 || users < 0)
         return "the container is not running";
-    if (fchdir(root) < 0 || (container->users && (setns(users, CLONE_NEWUSER) < 0 ||
-                                                  setgroups(0, NULL) < 0 || setgid(0) < 0 ||
-                                                  setuid(0) < 0)))
+    if (fchdir(root) < 0 ||
+        (container->users && (setns(users, CLONE_NEWUSER) < 0 || setgroups(0, NULL) < 0 ||
+                              setgid(0) < 0 || setuid(0) < 0)))
         r = -errno;
     else
         r = prctl(PR_SET_DUMPABLE, 0) < 0 ? -errno : image_layer_confine(".");

@@ -11,14 +11,14 @@
 #include "base/mem.h"
 #include "base/scope.h"
 #include "proto/codec/unpacking.h"
+#include "proto/task/copy_command.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/remote/control_client.h"
+#include "server/worker/remote/copy_files.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/supervisor/shim_exec.h"
 #include "server/worker/volumes/file_systems.h"
 #include "storage/files/file.h"
-#include "proto/task/copy_command.h"
-#include "server/worker/remote/copy_files.h"
 
 enum { EXIT_NO_CONTAINER = 126, EXIT_NOT_STARTED = 127 };
 

@@ -91,10 +91,10 @@ static int run_copy_command(struct compose_run *run, const struct transfer *tran
         argv[process.n_argv++] = transfer->is_upload ? "archive" : "follow";
     if (transfer->is_upload && text_equals(transfer->local_path, "-"))
         argv[process.n_argv++] = "directory";
-    return exec_session_run(&(struct exec_request){
-        run->program, run->contact, text_at(task, "taskArn"),
-        .container = deploy_container_name(&run->deploy, transfer->service), .process = &process,
-        .ignores_input = !transfer->is_upload});
+    return exec_session_run(
+        &(struct exec_request){run->program, run->contact, text_at(task, "taskArn"),
+                               .container = deploy_container_name(&run->deploy, transfer->service),
+                               .process = &process, .ignores_input = !transfer->is_upload});
 }
 
 /* The session handles the signals, so the thread blocks them. */

@@ -51,7 +51,7 @@ static json_t *need_of_host_item(struct project *project, const json_t *definiti
     return pool_pack(project, "{s:s, s:s, s:s, s:s, s:s+}", "query", buffer_text(&query), "key",
                      key ? key : namespace_key(definition, item->name), "text",
                      pool_format(project, "allows %s %s%s", words[item->kind][1], item->name,
- volume_advice(project, definition, item)),
+                                 volume_advice(project, definition, item)),
                      "setting", host_access_setting(item->kind), "item", item->name,
                      item->read_only ? ":ro" : "");
 }
