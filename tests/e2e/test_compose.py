@@ -51,7 +51,7 @@ REFUSED = [
     ("networks: {default: {ipv4_address: 10.0.0.2}}\n    command: ping 10.0.0.2", "use the service's name"),
     ("networks: {default: {mac_address: x}}", "mac_address: Cais has no"),
     ("networks: {default: {aliases: [good]}}", "no other service"),
-    ("network_mode: service:good", "different machines"),
+    ("network_mode: container:good", "none or service:NAME"),
     ("ulimits: {nonsense: 1}", "ulimits: ECS does not accept"),
     ("cap_add: [NONSENSE]", "cap_add: ECS does not accept"),
     ("logging: {driver: gelf}", "logging: ECS does not accept"),

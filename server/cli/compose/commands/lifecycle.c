@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "server/cli/compose/commands/command.h"
 #include "server/cli/compose/deploy/definitions.h"
+#include "server/cli/compose/deploy/sidecars.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/compose/deploy/stopping.h"
 #include "server/cli/compose/deploy/tasks.h"
@@ -41,6 +42,18 @@ static bool is_service(struct lifecycle *lifecycle, const char *service)
 {
     return find_in(lifecycle, lifecycle->run.deploy.services, service) &&
            !find_in(lifecycle, lifecycle->run.deploy.databases, service);
+}
+
+/* Return the service in whose task this one is a sidecar, or NULL. */
+static const char *owner_of(struct lifecycle *lifecycle, const char *service)
+{
+    struct project *project = &lifecycle->run.project;
+    const char *owner =
+        is_service(lifecycle, service)
+            ? NULL
+            : sidecar_owner(&lifecycle->run.deploy, plan_ecs_name(project, service));
+
+    return owner ? owner + strlen(plan_ecs_name(project, "")) : NULL;
 }
 
 static json_t *dependencies_of(const struct lifecycle *lifecycle, const char *service)
@@ -211,9 +224,14 @@ static void check_stop(struct lifecycle *lifecycle, const char *service)
 {
     static const char reason[] = "is a replicated database, which RDS cannot stop";
     struct compose_run *run = &lifecycle->run;
+    const char *owner = owner_of(lifecycle, service);
 
     if (is_service(lifecycle, service))
         service_check_stop(&run->deploy, service);
+    else if (owner && json_object_get(lifecycle->named, service) &&
+             !json_object_get(lifecycle->named, owner))
+        project_error(&run->project, service, "runs in the task of %s, and stops only with it",
+                      owner);
     else if (!find_in(lifecycle, run->deploy.databases, service))
         return;
     else if (json_object_get(lifecycle->named, service))
@@ -239,7 +257,7 @@ static void stop_wave(struct lifecycle *lifecycle, json_t *wave)
     json_t *stopping = pool_pack(deploy->project, "{}");
 
     foreach_member (target, wave) {
-        if (find_in(lifecycle, deploy->databases, target.key))
+        if (find_in(lifecycle, deploy->databases, target.key) || owner_of(lifecycle, target.key))
             continue;
         if (lifecycle->timeout)
             control_tasks(lifecycle, target.key);
@@ -312,9 +330,10 @@ static void start_wave(struct lifecycle *lifecycle, json_t *wave)
             deploy_report(target.key, "restarting its members one at a time");
             database_restart(deploy, database);
             deploy_changed(deploy, target.key, "restarted");
-        } else if (!is_service(lifecycle, target.key)) {
+        } else if (!is_service(lifecycle, target.key) && !owner_of(lifecycle, target.key)) {
             continue;
-        } else if (service_start(deploy, target.key,
+        } else if (is_service(lifecycle, target.key) &&
+                   service_start(deploy, target.key,
                                  json_object_get(lifecycle->named, target.key))) {
             set_add(starting, target.key);
         } else if (restarts && control_tasks(lifecycle, target.key) > 0) {

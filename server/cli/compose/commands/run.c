@@ -112,8 +112,6 @@ static struct plan_service *plan_one_off(struct compose_run *run, const struct o
     service = plan_find(&run->plan, name);
     if (project_failed(project))
         return NULL;
-    if (!service)
-        return project_error(project, name, "runs only inside another service's task: use exec");
     service->is_one_off = true;
     set_text(service->definition, "family", pool_format(project, "%s__run", service->ecs_name));
     if (!one_off->command.is_detached)

@@ -137,7 +137,7 @@ static void check_services(struct deploy *deploy)
         const json_t *actual = json_object_get(deploy->services, service->ecs_name);
 
         if (text_equals(text_at(actual, "status"), "ACTIVE") && !service->is_job &&
-            !service->database &&
+            !service->owner && !service->database &&
             !json_equal(fixed_part(project, actual), fixed_part(project, service->request)))
             project_error(project, project_origin(project, service->model, NULL),
                           "mode, endpoint_mode and network_mode cannot change: first run `cais "

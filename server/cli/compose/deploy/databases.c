@@ -10,6 +10,7 @@
 #include "proto/task/database_tags.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/resources.h"
+#include "server/cli/compose/deploy/sidecars.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
@@ -45,7 +46,7 @@ const char *deploy_running_name(struct deploy *deploy, const char *ecs_name)
 
     if (message && strrchr(message, ' '))
         return strrchr(message, ' ') + 1;
-    return json_object_get(deploy->services, ecs_name) ? ecs_name : NULL;
+    return json_object_get(deploy->services, ecs_name) ? ecs_name : sidecar_owner(deploy, ecs_name);
 }
 
 /* The caller frees the result. */

@@ -7,6 +7,7 @@
 #include "proto/task/docker_label.h"
 #include "server/cli/compose/deploy/copies.h"
 #include "server/cli/compose/deploy/pins.h"
+#include "server/cli/compose/deploy/sidecars.h"
 #include "server/system/random_bytes.h"
 
 #define DIGEST_TAG "compose:digest"
@@ -224,6 +225,8 @@ static json_t *ensure(struct deploy *deploy, const struct plan_service *service,
 
     if (json_array_size(service->copies) > 0)
         copies_attach(deploy, service, definition_current(deploy, service), request);
+    if (!service->is_job)
+        sidecars_attach(deploy, service, request);
     if (service->build)
         json_array_append_new(tags,
                               json_pack("{s:s, s:s}", "key", BUILD_TAG, "value", service->build));
@@ -246,7 +249,7 @@ static json_t *ensure(struct deploy *deploy, const struct plan_service *service,
 
 json_t *definition_ensure(struct deploy *deploy, const struct plan_service *service)
 {
-    return ensure(deploy, service, false);
+    return ensure(deploy, service, service->owner != NULL);
 }
 
 json_t *definition_ensure_pinned(struct deploy *deploy, const struct plan_service *service)

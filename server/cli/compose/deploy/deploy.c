@@ -39,7 +39,7 @@ static json_t *remove_obsolete(struct deploy *deploy, bool with_orphans)
                                     : json_object_get(deploy->plan->omitted, actual.key) != NULL;
 
         if (!text_equals(text_at(actual.value, "status"), "ACTIVE") ||
-            (!is_omitted && (planned ? planned->is_job : with_orphans))) {
+            (!is_omitted && (planned ? planned->is_job || planned->owner : with_orphans))) {
             json_array_append(obsolete, actual.value);
         } else if (is_omitted) {
             json_array_append(orphans, actual.value);

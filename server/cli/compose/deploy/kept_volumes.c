@@ -28,6 +28,26 @@ void kept_volumes_recall(struct deploy *deploy)
     }
 }
 
+/* Keep the paths for which the task's containers wait. Return whether any does. */
+static bool keep_reported(struct compose_plan *plan, const struct plan_service *owner,
+                          const json_t *task)
+{
+    bool waits = false;
+
+    foreach_service (service, plan) {
+        const char *reason = text_at(
+            array_find(value_at(task, "containers"), "name", text_at(service->container, "name")),
+            "reason");
+
+        if ((service != owner && !plan_is_sidecar_of(service, owner)) || !reason ||
+            !text_starts_with(reason, KEPT_VOLUMES_PREFIX))
+            continue;
+        plan_image_volumes(plan, service, reason + strlen(KEPT_VOLUMES_PREFIX));
+        waits = true;
+    }
+    return waits;
+}
+
 bool kept_volumes_discover(struct deploy *deploy, struct plan_service *service,
                            const char *definition)
 {
@@ -40,11 +60,8 @@ bool kept_volumes_discover(struct deploy *deploy, struct plan_service *service,
         described = call_send(deploy, ECS "DescribeTasks", NULL,
                               json_pack("{s:O}", "tasks", value_at(listed, "taskArns")));
     foreach_item (task, value_at(described, "tasks")) {
-        const char *reason = text_at(task, "containers.0.reason");
-
-        if (reason && text_starts_with(reason, KEPT_VOLUMES_PREFIX) &&
-            text_equals(text_at(task, "taskDefinitionArn"), definition)) {
-            plan_image_volumes(deploy->plan, service, reason + strlen(KEPT_VOLUMES_PREFIX));
+        if (text_equals(text_at(task, "taskDefinitionArn"), definition) &&
+            keep_reported(deploy->plan, service, task)) {
             volumes_place(deploy);
             return true;
         }
@@ -57,6 +74,8 @@ void kept_volumes_renew(struct deploy *deploy)
     const char *mark = plan_anonymous_mark(deploy->project);
 
     foreach_service (service, deploy->plan) {
+        const char *holder =
+            service->owner ? plan_ecs_name(deploy->project, service->owner) : service->ecs_name;
         json_t *names = pool_pack(deploy->project, "{}");
 
         foreach_member (volume, service->shared_volumes)
@@ -68,10 +87,9 @@ void kept_volumes_renew(struct deploy *deploy)
             project_warn(deploy->project, service->name, "is global, so it keeps its volumes");
             continue;
         }
-        if (json_object_get(deploy->services, service->ecs_name)) {
-            call(deploy, ECS "UpdateService", "{s:s, s:i}", "service", service->ecs_name,
-                 "desiredCount", 0);
-            tasks_await_end(deploy, service->ecs_name);
+        if (json_object_get(deploy->services, holder)) {
+            call(deploy, ECS "UpdateService", "{s:s, s:i}", "service", holder, "desiredCount", 0);
+            tasks_await_end(deploy, holder);
             services_list(deploy);
         }
         volumes_remove(deploy, names);

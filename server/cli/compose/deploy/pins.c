@@ -271,6 +271,8 @@ void pins_pull_due(struct deploy *deploy)
                                        ? plan_pull_period(deploy->options.pull_policy)
                                        : service->pull_period_s;
 
+        if (!pin && service->owner) /* No task of its own definition will report the digest. */
+            set_add(names, service->name);
         if (pin && (after_s == 0 ||
                     (after_s > 0 && now_s - json_integer_value(value_at(pin, "1")) >= after_s)))
             set_add(names, service->name);

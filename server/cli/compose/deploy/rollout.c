@@ -2,6 +2,7 @@
 #include "base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/resources.h"
+#include "server/cli/compose/deploy/sidecars.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
@@ -67,6 +68,10 @@ static void start(struct deploy *deploy, struct progress *progress)
     if (progress->service->is_job) {
         progress->id = job_start(deploy, progress->service, progress->definition);
         progress->phase = progress->id ? PHASE_STARTED : PHASE_READY;
+        return;
+    }
+    if (progress->service->owner) {
+        progress->phase = PHASE_STARTED;
         return;
     }
     if (progress->service->database) {
@@ -174,7 +179,7 @@ static void check_failure(struct deploy *deploy, struct progress *progress, cons
         give_up(deploy, progress, "keeps failing, and is restarted each time", failing);
 }
 
-static bool has_own_check(const struct plan_service *service)
+bool has_own_check(const struct plan_service *service)
 {
     const char *first = text_at(service->container, "healthCheck.command.0");
 
@@ -306,6 +311,29 @@ static void watch_database(struct deploy *deploy, struct progress *progress)
     set_status(deploy, progress, status ? status : "ready");
 }
 
+static void watch_sidecar(struct deploy *deploy, struct progress *progress)
+{
+    enum sidecar_state state;
+    const char *status = sidecar_poll(deploy, progress->service, &state);
+    const uint64_t now_ms = clock_steady_ms();
+    bool is_ready;
+
+    if (state < SIDECAR_UNCHECKED ||
+        (!progress->doubted_ms && json_array_size(deploy->changes) > 0))
+        progress->doubted_ms = now_ms;
+    is_ready = state == SIDECAR_READY ||
+               (state == SIDECAR_UNCHECKED &&
+                (!progress->doubted_ms || now_ms - progress->doubted_ms >= PROOF_MS));
+    progress->phase = is_ready ? PHASE_READY : PHASE_RUNNING;
+    if (state == SIDECAR_RESTARTING && !progress->failing_ms)
+        progress->failing_ms = now_ms;
+    if (state == SIDECAR_RESTARTING && now_ms - progress->failing_ms > FAILING_MS)
+        project_error(deploy->project, NULL, "%s keeps failing: %s", progress->service->name,
+                      status);
+    if (!project_failed(deploy->project))
+        set_status(deploy, progress, status);
+}
+
 /* Return false if no manager responds, as during an election. */
 static bool read_conditions(struct deploy *deploy)
 {
@@ -336,6 +364,7 @@ static const char *watch_all(struct deploy *deploy, struct progress *all)
         }
         (one->service->is_job     ? watch_job
          : one->service->database ? watch_database
+         : one->service->owner    ? watch_sidecar
                                   : watch_service)(deploy, one);
         if (one->phase != PHASE_READY && one->status)
             awaited = pool_format(deploy->project, "%s (%s)", one->service->name, one->status);
@@ -374,7 +403,7 @@ void deploy_roll_out(struct deploy *deploy)
         all[i].service = &plan->services[i];
         if (!all[i].service->is_one_off)
             all[i].definition = definition_ensure(deploy, all[i].service);
-        if (!all[i].service->is_job && !all[i].service->database)
+        if (!all[i].service->is_job && !all[i].service->database && !all[i].service->owner)
             service_prepare(deploy, all[i].service, arn_of(&all[i]));
     }
     for (const char *awaited = ""; awaited && !project_failed(deploy->project);) {

@@ -14,6 +14,9 @@ void placement_check(struct deploy *deploy);
 /* rollout.c: start the services in the order of their dependencies, and wait for all. */
 void deploy_roll_out(struct deploy *deploy);
 
+/* Return whether the files give the service a health check with a test. */
+bool has_own_check(const struct plan_service *service);
+
 /* ---- services.c. `definition` is an ARN. */
 
 #define NOWHERE     "attribute:compose.nowhere exists" /* The constraint of a daemon without tasks. */

@@ -300,7 +300,7 @@ json_t *deploy_summary(struct deploy *deploy)
 
         if (service->database)
             add_database(deploy, service, summary);
-        if (service->is_job || service->database)
+        if (service->is_job || service->database || service->owner)
             continue;
         tasks = service_tasks(deploy, service);
         json_array_append_new(value_at(summary, "services"),

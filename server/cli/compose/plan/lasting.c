@@ -139,6 +139,6 @@ void plan_image_volumes(struct compose_plan *plan, struct plan_service *service,
              ": true` it ends with each task, which may then run on any worker",
              path, name);
     }
-    plan_hold(service);
+    plan_hold(plan, service);
     plan_rollout(plan, service);
 }

@@ -551,11 +551,13 @@ static void add_anchor(struct compose_plan *plan, struct plan_service *service, 
             add_anchor(plan, other, anchor);
 }
 
-void plan_hold(struct plan_service *service)
+void plan_hold(const struct compose_plan *plan, struct plan_service *service)
 {
+    struct plan_service *holder = service->owner ? plan_find(plan, service->owner) : service;
+
     if (json_object_size(service->shared_volumes) > 0 && !service->is_daemon &&
-        !array_find(value_at(service->request, "tags"), "key", "cais:volumes"))
-        append_packed(service->request, "tags", "{s:s, s:s}", "key", "cais:volumes", "value",
+        !array_find(value_at(holder->request, "tags"), "key", "cais:volumes"))
+        append_packed(holder->request, "tags", "{s:s, s:s}", "key", "cais:volumes", "value",
                       "hold");
 }
 
@@ -572,5 +574,5 @@ void plan_anchor(struct compose_plan *plan)
         if (uses_any_path(service, written) || links_others(plan, service))
             add_anchor(plan, service, anchor);
     foreach_service (service, plan)
-        plan_hold(service);
+        plan_hold(plan, service);
 }

@@ -173,9 +173,8 @@ void plan_networks(struct compose_plan *plan, struct plan_service *service)
         join_network(
             plan, service,
             pool_pack(plan->project, "{s:s+}", "name", plan->project->name, "_cais-bridge"));
-    else if (mode)
-        refuse(plan, service->model, "network_mode",
-               "must be host, bridge or none: services run on different machines");
+    else if (mode && !text_starts_with(mode, "service:"))
+        refuse(plan, service->model, "network_mode", "must be host, bridge, none or service:NAME");
     foreach_item (name, sorted_keys(plan->project, networks)) {
         json_t *attachment = json_object_get(networks, json_string_value(name));
 

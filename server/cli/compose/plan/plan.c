@@ -340,6 +340,7 @@ void plan_build(struct compose_plan *plan, json_t *scales)
         project_error(project, NULL, "a project's name may have %d characters: set it with -p",
                       LABEL_CHARS);
     apply_scales(plan, scales);
+    plan_find_sidecars(plan);
     foreach_service (service, plan)
         plan_database_keys(plan, service);
     if (!plan->is_legacy)
@@ -351,6 +352,7 @@ void plan_build(struct compose_plan *plan, json_t *scales)
             plan_validate(plan, service, steps[i].key);
         }
     plan->user = NULL;
+    plan_join_sidecars(plan);
     plan_anchor(plan);
     foreach_service (service, plan) {
         plan_database(plan, service);

@@ -20,6 +20,7 @@
 #define POSTGRES_SCRIPTS "/docker-entrypoint-initdb.d"
 #define INGRESS_NAME     "compose-ingress" /* The load balancer for all projects' Traefik rules. */
 
+#define OWNER_LABEL "compose.owner" /* Of a sidecar's container: its owner's ECS name. */
 #define LINK_GROUP_PREFIX                                                                          \
     "compose-rds:"                      /* Of the security groups that may reach a DB instance.    \
                                          */
@@ -60,6 +61,7 @@ struct plan_service {
      * `class`, and perhaps its major `version`, `user`, data `volume` and `isExternal`. */
     json_t *database;
     const char *build; /* The name of its KIND_IMAGE, or NULL. */
+    const char *owner; /* The service in whose task it is a sidecar, or NULL. */
     bool is_job;       /* It runs once, as a task. */
     bool is_one_off;   /* A job that `run` starts, beside any service of that name. */
     bool is_daemon, writes_data;
@@ -129,6 +131,10 @@ json_int_t plan_pull_period(const char *policy);
 
 struct plan_service *plan_find(const struct compose_plan *plan, const char *name);
 struct plan_service *plan_find_ecs(const struct compose_plan *plan, const char *ecs_name);
+
+/* sidecars.c: services with `network_mode: service:OWNER`. */
+bool plan_is_sidecar_of(const struct plan_service *service, const struct plan_service *owner);
+size_t plan_count_sidecars(const struct compose_plan *plan, const struct plan_service *owner);
 
 const char *plan_ecs_name(struct project *project, const char *service);
 /* Return the identifier that the service has as a DB instance. */

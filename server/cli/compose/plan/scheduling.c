@@ -179,6 +179,7 @@ void plan_rollout(struct compose_plan *plan, struct plan_service *service)
     json_t *update = take(plan, service->model, "deploy.update_config");
     const bool is_alone =
         service->writes_data || json_array_size(service->host_ports) > 0 ||
+        plan_count_sidecars(plan, service) > 0 ||
         text_equals(text_at(service->model, "network_mode"), "host") ||
         array_find(value_at(service->request, "placementConstraints"), "type", "distinctInstance");
     const char *order = take_choice(plan, update, "order", "start-first|stop-first",

@@ -69,6 +69,10 @@ void plan_omit_unselected(struct compose_plan *plan)
 
     if (json_object_size(plan->selected) == 0)
         return;
+    foreach_service (service, plan) /* A task has its sidecars, unless `run` starts it. */
+        if (json_object_get(plan->selected, service->owner) &&
+            !plan_find(plan, service->owner)->is_job)
+            set_add(plan->selected, service->name);
     foreach_service (service, plan) {
         if (json_object_get(plan->selected, service->name)) {
             plan->services[count++] = *service;

@@ -77,11 +77,15 @@ plan_step plan_networks, plan_names;                    /* networks.c */
 plan_step plan_ports;                                   /* ports.c */
 plan_step plan_routes;                                  /* traefik.c */
 
+/* sidecars.c: before the steps of all services, and after them. */
+void plan_find_sidecars(struct compose_plan *plan);
+void plan_join_sidecars(struct compose_plan *plan);
+
 /* After plan_mounts() of all services: keep those that share data on one worker. */
 void plan_anchor(struct compose_plan *plan);
 
 /* Make the service's shared volumes hold it on their worker. */
-void plan_hold(struct plan_service *service);
+void plan_hold(const struct compose_plan *plan, struct plan_service *service);
 
 /* Return the name of the volume that keeps what the service writes at `target`, or NULL if that is
  * to end with each task. */
