@@ -192,7 +192,8 @@ def test_a_port_moves_between_the_load_balancer_and_the_host(project):
     for text, port in (("first", "$PORT:80"), ("second", on_host("$PORT")), ("third", on_host("$PORT")), ("fourth", "$PORT:80")):
         project.write({"web": page(text, ports=[port])})
         project.up()
-        wait_until(text, lambda: project.get() == text)  # noqa: B023
+        address = (project.host if isinstance(port, str) else "127.0.0.1", project.variables["PORT"])
+        wait_until(text, lambda: harness.fetch(address) == text)  # noqa: B023
 
 
 @pytest.mark.slow

@@ -163,7 +163,7 @@ static const struct {
          "ports: [{target: 1, published: 5, mode: host}, {target: 2, published: 5, mode: host}]"),
      false, "published twice"},
     {SERVICE("ports: [{target: 1, host_ip: 192.168.1.5, mode: host}]"), false, "worker's address"},
-    {SERVICE("healthcheck: {interval: 100us, retries: 200, start_period: 15m}"), true,
+    {SERVICE("healthcheck: {interval: 1ms, retries: 200, start_period: 15m}"), true,
      "\"interval_ms=1,retries=200,start_period_ms=900000\""},
     {SERVICE("healthcheck: {disable: true}"), true, "[\"NONE\"]"},
     {SERVICE("stop_signal: SIGNOTHING"), false, "must be a signal"},

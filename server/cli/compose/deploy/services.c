@@ -168,11 +168,27 @@ static bool has_completed(struct deploy *deploy, const struct plan_service *serv
     return true;
 }
 
+/* The scheduler stops no old task before a new one is healthy. So the unhealthy tasks of earlier
+ * attempts, which keep running, could leave no space for a new one. */
+static void stop_surplus_unhealthy(struct deploy *deploy, const struct plan_service *service,
+                                   json_int_t running)
+{
+    json_int_t surplus = running - reply_number(service->request, "desiredCount");
+
+    if (deploy->plan->is_legacy || service->is_daemon || surplus <= 0)
+        return;
+    foreach_item (task, service_tasks(deploy, service))
+        if (array_find(value_at(task, "containers"), "healthStatus", "UNHEALTHY") && surplus-- > 0)
+            call(deploy, ECS "StopTask", "{s:s, s:s}", "task", text_at(task, "taskArn"), "reason",
+                 "Unhealthy, and replaced by a newer version");
+}
+
 const json_t *service_apply(struct deploy *deploy, const struct plan_service *service,
                             const char *definition)
 {
     const json_t *actual = json_object_get(deploy->services, service->ecs_name), *primary;
-    const bool was_running = reply_number(actual, "runningCount") > 0;
+    const json_int_t running = reply_number(actual, "runningCount");
+    const bool was_running = running > 0;
     json_t *request = request_of(deploy, service, definition);
     const bool is_forced = deploy->options.recreates || needs_new_tasks(actual, request);
     const char *action;
@@ -193,6 +209,7 @@ const json_t *service_apply(struct deploy *deploy, const struct plan_service *se
     set_text(request, "service", service->ecs_name);
     json_object_set(request, "forceNewDeployment", json_boolean(is_forced || !was_running));
     primary = send_change(deploy, ECS "UpdateService", request);
+    stop_surplus_unhealthy(deploy, service, running);
     deploy_changed(deploy, service->name, action);
     if (primary && strcmp(action, "updating") == 0 &&
         json_integer_value(value_at(request, "deploymentConfiguration.minimumHealthyPercent")) == 0)
