@@ -96,13 +96,13 @@ def test_keys_act_in_the_container(lab, project, request):
     project.write({
         "a": box(entrypoint="/run.sh", user="www", working_dir="/etc", hostname="box", read_only=True, init=True, tmpfs="/scratch:size=2m",
                  shm_size="3m", ulimits={"nofile": 77}, cap_drop=["all"], extra_hosts=["far:192.0.2.7"], mem_limit="64m", cpus=0.5,
-                 security_opt=["no-new-privileges:true"], stop_signal="SIGINT", links=["B.b:linked"], environment={"A": "$$x {{.Service.Name}}"},
+                 security_opt=["no-new-privileges:true"], pids_limit=9, links=["B.b:linked"], environment={"A": "$$x {{.Service.Name}}"},
                  volumes=["./run:/run.sh:ro", "./site:/site:ro", "./empty:/empty", "./none:/srv:ro"],
                  secrets=[{"source": "outside", "uid": "1000", "mode": "0400"}]),
         "B.b": page("b", networks={"default": {"aliases": ["alias"]}}, deploy={"mode": "global"}),
         "c": box(network_mode="none", sysctls={"kernel.msgmax": 9999}, deploy={"placement": {"constraints": ["node.hostname==w2"]}}),
     }, secrets={"outside": {"external": True}})
-    assert any("stop_signal: the image's STOPSIGNAL" in note for note in project.up()["notes"])
+    assert any("pids_limit: a container may have" in note for note in project.up()["notes"])
     for command, expected in {
         "whoami; pwd; hostname; ulimit -n; echo $A": "www /etc box 77 $x my_app_a",
         "touch /tmp/x || echo read-only; stat -f -c %b /scratch /dev/shm": "read-only 512 768",
