@@ -195,6 +195,8 @@ TEST(the_condition_has_the_primary_and_lists_an_outage_first)
     assert_condition("\"zone\":\"us-east-1b\",\"diskPercent\":41}");
     assert_condition("\"zone\":\"us-east-1c\",\"lagBytes\":96}");
     assert_condition("\"problems\":[]");
+    says(0, "term=2 state=standby timeline=2 disk=100");
+    assert_condition("may not survive the next failure: the disk of member 0 is 100% full");
     says(0, "term=2 state=waiting timeline=2");
     assert_condition("\"DEGRADED\",\"problems\":[{\"kind\":\"AT_RISK\"");
     lose_member(0, LOSS_UNREACHABLE);

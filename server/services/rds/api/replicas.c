@@ -194,5 +194,11 @@ char *db_replicas_risk(const struct db_replicas *replicas)
         if (text_equals(zone, replicas->tasks[(number + 1) % DB_MEMBERS].worker->zone))
             return mem_format("two members are in the zone %s", zone);
     }
+    db_each_member (number) {
+        const unsigned percent = replicas->members[number].report.disk_percent;
+
+        if (percent >= DB_DISK_FULL_PERCENT)
+            return mem_format("the disk of member %d is %u%% full", number, percent);
+    }
     return NULL;
 }
