@@ -6,6 +6,7 @@ import pytest
 
 import guide
 import harness
+import machines
 import site_cluster
 from site_cluster import wait_for
 from site_machine import SiteMachine
@@ -39,8 +40,8 @@ def test_a_built_image_survives_the_loss_of_a_machine(tmp_path):
 
     def wait_for_page(machine, page):
         def served():
-            (task,) = (each for each in site.describe() if each["availabilityZone"] == machine.name and each["lastStatus"] == "RUNNING")
-            return site.try_cais(f"exec {task['taskArn'].rpartition('/')[2]} -- head -c 3 /srv/index.html").stdout == page
+            tasks = [machines.id_of(each) for each in site.describe() if each["availabilityZone"] == machine.name]
+            return any(site.try_cais(f"exec {task} -- head -c 3 /srv/index.html").stdout == page for task in tasks)
         harness.wait_until(f"{machine} runs the image with {page}", served, bound=site_cluster.RECOVERY_S, every=0.5)
 
     source = tmp_path / "source"
