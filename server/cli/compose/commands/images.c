@@ -30,17 +30,16 @@ static json_t *prepare(struct compose_run *run, const struct selection *selectio
 {
     json_t *selected = pool_pack(&run->project, "{}");
 
+    run->read.services = selection->names;
+    run->read.service_count = selection->count;
     project_read(&run->project, &run->read);
     if (!compose_find_cluster(run))
         return NULL;
     deploy_build_plan(&run->plan, run->contact, &run->options, NULL);
     json_object_clear(run->project.notes); /* They are about `up`. */
     json_object_clear(run->project.warnings);
-    for (size_t i = 0; i < selection->count && !project_failed(&run->project); i++) {
-        if (!plan_find(&run->plan, selection->names[i]))
-            project_error(&run->project, NULL, "there is no service %s", selection->names[i]);
+    for (size_t i = 0; i < selection->count; i++)
         select_service(run, selection->names[i], selection->with_dependencies, selected);
-    }
     foreach_service (service, &run->plan)
         if (selection->count == 0)
             set_add(selected, service->name);

@@ -2,6 +2,7 @@
  * Gives workers the user's logins for registries. Each is a secret that is updated in place, so a
  * new password or token restarts nothing.
  */
+#include "base/mem.h"
 #include "base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/pins.h"
