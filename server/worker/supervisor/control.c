@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "base/mem.h"
+#include "base/text.h"
 #include "proto/ask.pb-c.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
