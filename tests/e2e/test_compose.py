@@ -176,7 +176,7 @@ def test_a_killed_up_or_down_is_finished_by_the_next(lab, project):
     (box(command="true", healthcheck={"test": "false"}), "healthy", (), "exits with code 0"),
     (box(healthcheck={"test": "false"}), "healthy", ("--wait-timeout", 2), "still waiting for bad"),
     (box(healthcheck={"test": "false", "interval": "100ms"}), "healthy", (), "bad is unhealthy"),
-    (box(mem_reservation="900g"), "started", ("--wait-timeout", 1), "still waiting for bad"),
+    (box(image="oci:/nonexistent:latest"), "started", ("--wait-timeout", 1), "still waiting for bad"),
 ])
 def test_a_broken_service_fails_up_and_holds_back_its_dependents(project, service, condition, words, reason):
     project.write({"bad": service, "next": box(depends_on={"bad": {"condition": f"service_{condition}"}})})
