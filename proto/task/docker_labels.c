@@ -9,6 +9,25 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/task_network.h"
 
+const char *docker_label(const Ecs__ContainerDefinition *container, const char *key)
+{
+    for (size_t i = 0; container && i < container->n_docker_labels; i++) {
+        const Ecs__MapEntry *label = container->docker_labels[i];
+
+        if (text_equals(label->key, key))
+            return label->value ? label->value : "";
+    }
+    return NULL;
+}
+
+const char *docker_label_of_first(const Ecs__RegisterTaskDefinitionRequest *definition,
+                                  const char *key)
+{
+    return definition && definition->n_container_definitions > 0
+               ? docker_label(definition->container_definitions[0], key)
+               : NULL;
+}
+
 bool definition_has_label(const Ecs__RegisterTaskDefinitionRequest *spec, const char *key)
 {
     for (size_t i = 0; i < spec->n_container_definitions; i++)

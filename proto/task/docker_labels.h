@@ -9,7 +9,19 @@
 
 #include "proto/ecs.pb-c.h"
 #include "proto/state.pb-c.h"
-#include "proto/task/docker_label.h"
+
+/* The host name of a container that has no `hostname`, while it is its service's only task. */
+#define SOLE_HOSTNAME_LABEL "cais.hostname"
+
+/*
+ * Keeps a container at one image although its tag moves. The value is "sha256:...", or:
+ *
+ *   first    whatever a service first runs with this revision, also in its later deployments
+ *   resolve  the worker only reports the image's digest, and the task stops without starting
+ */
+#define IMAGE_DIGEST_LABEL   "cais.image-digest"
+#define IMAGE_DIGEST_FIRST   "first"
+#define IMAGE_DIGEST_RESOLVE "resolve"
 
 #define HEALTH_CHECK_LABEL "cais.health-check" /* See struct health_times. */
 #define STOP_SIGNAL_LABEL  "cais.stop-signal"
@@ -23,6 +35,13 @@
 struct health_times {
     uint32_t interval_ms, timeout_ms, retries, start_period_ms, start_interval_ms;
 };
+
+/* Return the label's value, borrowed, or NULL if it is absent or `container` is NULL. */
+const char *docker_label(const Ecs__ContainerDefinition *container, const char *key);
+
+/* The same for the first container of a definition, which may be NULL. */
+const char *docker_label_of_first(const Ecs__RegisterTaskDefinitionRequest *definition,
+                                  const char *key);
 
 /* Return whether any container of the definition has the label. */
 bool definition_has_label(const Ecs__RegisterTaskDefinitionRequest *spec, const char *key);

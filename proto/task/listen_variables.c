@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 
 const char *listen_variables_tag(size_t count, Ecs__Tag *const *tags)
 {

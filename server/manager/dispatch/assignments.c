@@ -10,7 +10,7 @@
 #include "proto/codec/message.h"
 #include "proto/prefetch.pb-c.h"
 #include "proto/state.pb-c.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/image_volumes.h"
 #include "proto/task/listen_variables.h"
 #include "proto/task/member.h"

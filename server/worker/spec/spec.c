@@ -16,7 +16,7 @@
 #include "proto/limits/ecs.h"
 #include "proto/logs/firelens.h"
 #include "proto/supervise.pb-c.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_requires.h"
 #include "server/worker/firelens/router_config.h"

@@ -14,7 +14,6 @@
 #include "base/scope.h"
 #include "base/text.h"
 #include "proto/codec/message.h"
-#include "proto/task/docker_label.h"
 #include "proto/task/docker_labels.h"
 #include "proto/task/image_volumes.h"
 #include "proto/task/restart_rule.h"

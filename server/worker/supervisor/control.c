@@ -10,7 +10,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/task/attach.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "server/net/local.h"
 #include "server/worker/supervisor/container.h"
 #include "server/worker/supervisor/stop_signal.h"

@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/image_volumes.h"
 #include "server/worker/volumes/volumes.h"
 

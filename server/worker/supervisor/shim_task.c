@@ -10,7 +10,7 @@
 #include "base/must.h"
 #include "base/text.h"
 #include "proto/codec/message.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/task_network.h"
 #include "server/system/clock.h"
 #include "server/worker/firelens/router.h"

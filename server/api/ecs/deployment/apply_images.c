@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/tables.h"

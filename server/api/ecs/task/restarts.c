@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "base/text.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/interruption.h"
 #include "proto/task/restart_rule.h"
 #include "server/api/ecs/service/apply.h"

@@ -4,7 +4,7 @@
 
 #include "base/hex.h"
 #include "base/text.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "server/cli/compose/deploy/copies.h"
 #include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/deploy/sidecars.h"

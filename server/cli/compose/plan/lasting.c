@@ -7,7 +7,7 @@
 
 #include "base/mem.h"
 #include "base/text.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/image_volumes.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"

@@ -4,7 +4,7 @@
  */
 #include "base/text.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/docker_label.h"
+#include "proto/task/docker_labels.h"
 #include "server/cli/compose/plan/translate.h"
 
 #define PREFIX "service:"
