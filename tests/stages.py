@@ -270,7 +270,7 @@ def qualification(run):
         benchmarks(run)
         package(run)
         files = [file for file in e2e_files() if "pytest.mark.slow" in file.read_text()]
-        e2e(run, "release", files, {**WITH_SLOW_TESTS, "PYTEST_ADDOPTS": "-m slow"})
+        e2e(run, "release", files, WITH_SLOW_TESTS)  # Whole files, because a test may build on the earlier ones.
     if build(run, "tsan", ["threads"]):
         ctest(run, "threads", "tsan", ["-L", "^threads$"])
 

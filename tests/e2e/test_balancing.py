@@ -97,6 +97,7 @@ def test_no_request_fails(lab, address, event):
     assert traffic.failures == [], f"{len(traffic.failures)} of {traffic.answered} failed"
 
 
+@pytest.mark.slow
 def test_its_name_stands_for_the_nodes_that_live(lab, address):
     all_of_them = nodes(lab)
     assert len(all_of_them) == 3
@@ -112,6 +113,7 @@ def test_its_name_stands_for_the_nodes_that_live(lab, address):
     wait_until("and serves", lambda: all(harness.fetch((host, address[1])) for host in all_of_them))
 
 
+@pytest.mark.slow
 def test_a_network_load_balancer_fails_no_connection_while_zones_get_and_lose_tasks(lab, address):
     """Clients call all nodes, as those do that have cached the name."""
     elb, ecs, port = lab.client(service="elbv2"), lab.client(), 8200
@@ -152,6 +154,7 @@ def haproxies(lab):
     return [int(line.split()[0]) for line in found if "haproxy" in line]
 
 
+@pytest.mark.slow
 def test_a_killed_haproxy_comes_back(lab, address):
     before = haproxies(lab)
     assert before
@@ -163,6 +166,7 @@ def test_a_killed_haproxy_comes_back(lab, address):
     assert complete(lab, 3) == answering(address)
 
 
+@pytest.mark.slow
 def test_lab_serve_reports_unplaceable_tasks_while_it_waits(fresh_lab):
     fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "process", "--capacity-providers", "FARGATE")
     line = [fresh_lab.program, "lab", "serve", "--dir", fresh_lab.directory, "hello", "--", "/bin/true"]

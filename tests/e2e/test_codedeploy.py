@@ -116,6 +116,7 @@ def test_ecs_deploy_replaces_all_tasks_at_once(lab, site, tmp_path):
     assert service["deployments"] == [] and service["taskDefinition"].endswith("web:2")
 
 
+@pytest.mark.slow
 def test_a_canary_is_stopped_and_rolled_back(lab, site):
     with Traffic(site.address) as requests:
         requests.wait_for(100)
@@ -141,6 +142,7 @@ def test_a_canary_is_stopped_and_rolled_back(lab, site):
     assert site.code.list_deployments(applicationName="shop", deploymentGroupName="web")["deployments"][:2] == [rollback, id]
 
 
+@pytest.mark.slow
 def test_without_a_rollback_both_versions_stay(lab, site):
     id = site.begin("5", "CodeDeployDefault.ECSLinear10PercentEvery3Minutes")
     wait_until("the first step", lambda: site.weights() == [100, 900])
@@ -154,6 +156,7 @@ def test_without_a_rollback_both_versions_stay(lab, site):
     site.only("6")
 
 
+@pytest.mark.slow
 def test_a_deployment_whose_tasks_fail_to_start_is_rolled_back(site):
     id = site.begin("7", command=["/bin/false"])
     failed = site.wait(id, "Failed")

@@ -129,6 +129,7 @@ def test_every_page_is_accessible_and_users_text_stays_text(browse, cluster, dar
         ("volumes", "diary"), ("certificates", "89 days"), ("lab", "always answered"), ("nowhere", "no such page")])
 
 
+@pytest.mark.slow
 def test_a_service_that_returns_errors_is_found_by_its_alarm_and_shows_what_changed(browse, cluster, tmp_path):
     for words in ([], ["--env", "BAD=1"]):
         url = failing_app.serve(cluster, "search", tmp_path, *words)
@@ -147,6 +148,7 @@ def test_a_service_that_returns_errors_is_found_by_its_alarm_and_shows_what_chan
     browsing.result()
 
 
+@pytest.mark.slow
 def test_a_dashboard_draws_its_widgets(browse, cluster):
     cluster.client(service="cloudwatch").put_dashboard(DashboardName="shop", DashboardBody=json.dumps({"widgets": [
         {"type": "text", "width": 24, "properties": {"markdown": f"# Shop\n{MARKUP}"}},
@@ -158,6 +160,7 @@ def test_a_dashboard_draws_its_widgets(browse, cluster):
     browse("dashboard", cluster.endpoint, markup=MARKUP)
 
 
+@pytest.mark.slow
 def test_a_crash_loop_is_one_line(browse, cluster):
     ecs = cluster.client()
     define(ecs, "loop", "sh", "-c", "echo process $$ gives up >&2; exit 1")
@@ -166,6 +169,7 @@ def test_a_crash_loop_is_one_line(browse, cluster):
     ecs.delete_service(service="loop", force=True)
 
 
+@pytest.mark.slow
 def test_the_console_continues_a_paused_deployment_and_stops_a_task(browse, cluster):
     service = {"serviceName": "staged", "taskDefinition": "shop:1", "desiredCount": 1, "deploymentConfiguration": {
         "strategy": "BLUE_GREEN", "bakeTimeInMinutes": 0, "lifecycleHooks": [{"targetType": "PAUSE", "lifecycleStages": ["POST_SCALE_UP"]}]}}
@@ -173,6 +177,7 @@ def test_the_console_continues_a_paused_deployment_and_stops_a_task(browse, clus
     browse("continue_and_stop", cluster.endpoint)
 
 
+@pytest.mark.slow
 def test_a_deployment_that_ends_while_the_dialog_is_open_is_still_rolled_back(browse, cluster):
     ecs = cluster.client()
     define(ecs, "staged", "sleep", "999")
@@ -182,26 +187,32 @@ def test_a_deployment_that_ends_while_the_dialog_is_open_is_still_rolled_back(br
     ecs.delete_service(service="staged", force=True)
 
 
+@pytest.mark.slow
 def test_small_numbers_fit_on_an_axis(browse, cluster):
     browse("small_numbers", cluster.endpoint)
 
 
+@pytest.mark.slow
 def test_a_schedule_without_a_backup_is_not_called_missing(browse, cluster):
     browse("no_backup_yet", cluster.endpoint)
 
 
+@pytest.mark.slow
 def test_logs_follow(browse, cluster):
     browse("follow_logs", cluster.endpoint, go=str(cluster.directory / "go"))
 
 
+@pytest.mark.slow
 def test_a_search_through_many_tasks_is_not_repeated_with_each_change(browse, cluster):
     browse("long_search", cluster.endpoint)
 
 
+@pytest.mark.slow
 def test_the_page_of_a_task_that_waits_gets_its_worker(browse, cluster):
     browse("late_worker", cluster.endpoint, task=cluster.client().list_tasks(serviceName="talker")["taskArns"][0].rsplit("/", 1)[1])
 
 
+@pytest.mark.slow
 def test_a_service_is_scaled_and_deployed_by_the_keyboard(browse, cluster):
     cluster.client().register_task_definition(**json.loads(harness.SAMPLE.read_text()))
     browse("scale_and_deploy_by_keyboard", cluster.endpoint)
@@ -255,16 +266,19 @@ def test_a_page_of_another_origin_cannot_press_the_faults(browse, cluster):
     assert cluster.workers()["w1"]["state"] == "running"
 
 
+@pytest.mark.slow
 def test_a_zone_is_evacuated_and_a_worker_drained(browse, cluster):
     browse("drain_and_evacuate", cluster.endpoint)
 
 
+@pytest.mark.slow
 def test_the_leaders_zone_fails_and_returns(browse, cluster):
     leader = cluster.leader()
     browse("fail_zone", cluster.endpoint, zone=cluster.managers()[leader]["zone"], manager=leader)
     cluster.wait_serving(6)
 
 
+@pytest.mark.slow
 def test_an_outage_shows_a_zone_without_power(browse, cluster):
     zone = cluster.managers()[cluster.followers()[0]]["zone"]
     cluster.cais("inject", "outage", f"zone:{zone}")
@@ -275,16 +289,19 @@ def test_an_outage_shows_a_zone_without_power(browse, cluster):
     cluster.wait_serving(6)
 
 
+@pytest.mark.slow
 def test_a_fault_is_injected_drawn_and_healed(browse, cluster):
     browse("inject_and_heal", cluster.endpoint)
     assert cluster.status()["faults"] == []
 
 
+@pytest.mark.slow
 def test_the_buttons_work_without_any_manager(browse, cluster):
     browse("lose_all_managers", cluster.endpoint)
     assert cluster.leader()
 
 
+@pytest.mark.slow
 def test_cost_is_drawn_and_downloaded(browse, cluster):
     harness.wait_until("usage is on record", lambda: any(
         row["zone"] == "us-east-1b" for row in cluster.post('{"groupBy": ["zone"]}', "Cais.GetCost")[1]["rows"]))

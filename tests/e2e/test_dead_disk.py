@@ -190,6 +190,7 @@ def disk(tmp_path):
     return Disk(tmp_path / "disk.image")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("role", ["leader", "follower"])
 def test_a_file_system_that_dies(managers, disk, tmp_path, role):
     victim = "m2"
@@ -207,6 +208,7 @@ def test_a_file_system_that_dies(managers, disk, tmp_path, role):
     assert ("core.failed" if status == 1 else "storage.unreadable") in last and str(tmp_path / victim) in last, last
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("role", ["leader", "follower"])
 def test_pages_that_cannot_be_read(managers, tmp_path, role):
     """Truncating the mapped file causes SIGBUS, as a read error would. The manager is healthy after it joins again."""

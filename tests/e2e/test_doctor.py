@@ -195,6 +195,7 @@ def test_faults_between_machines_and_in_a_forward_chain(cluster):
                         r'^problem \[machine\] worker d: networks: .*"inet office" drops')
 
 
+@pytest.mark.slow
 def test_setup_refuses_a_manager_that_the_leader_could_not_reach(cluster):
     e = cluster.site.machine("e")
     e.make_private()
@@ -206,6 +207,7 @@ def test_setup_refuses_a_manager_that_the_leader_could_not_reach(cluster):
     assert len(json.loads(cluster.site.run_cais("managers", "list", "--json"))["managers"]) == 3
 
 
+@pytest.mark.slow
 def test_doctor_reports_services_that_are_at_risk_or_do_not_run(cluster):
     def within(zones):
         return [{"type": "memberOf", "expression": f"attribute:ecs.availability-zone in [{zones}]"}]
@@ -230,6 +232,7 @@ def test_doctor_reports_services_that_are_at_risk_or_do_not_run(cluster):
     cluster.site.client().delete_service(service="broken", force=True)
 
 
+@pytest.mark.slow
 def test_faults_of_a_machine_and_of_listeners(cluster):
     """The new worker has a dead one's name, and a shared address that no keepalived moves."""
     e, path, elb = cluster.site.machines["e"], cluster.site.path, cluster.site.client("elbv2")
@@ -270,6 +273,7 @@ def test_faults_of_a_machine_and_of_listeners(cluster):
     e.power_off()
 
 
+@pytest.mark.slow
 def test_a_closed_raft_port_and_then_no_quorum(cluster):
     with firewall(cluster.c, input="tcp dport 4512 drop"):
         done = cluster.reports(r"^problem \[port\] manager m3: 4512/tcp \(Raft\) at 192.168.1.13 does not respond",
@@ -289,6 +293,7 @@ def test_a_closed_raft_port_and_then_no_quorum(cluster):
     assert (done.returncode, done.stdout) == (1, "") and cluster.a.address in done.stderr
 
 
+@pytest.mark.slow
 def test_ten_days_later(cluster):
     manager = cluster.site.manager_daemons[0]
     manager.words[:0] = clock_ahead(10 * 86400)

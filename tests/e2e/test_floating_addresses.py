@@ -318,6 +318,7 @@ def test_planned_moves_fail_no_request(cluster, report):
     assert not failed
 
 
+@pytest.mark.slow
 def test_a_killed_agent_leaves_the_address_and_the_next_adopts_it(cluster):
     a = cluster.nodes[0]
     cluster.give(a)
@@ -331,6 +332,7 @@ def test_a_killed_agent_leaves_the_address_and_the_next_adopts_it(cluster):
     assert process.read_text() == before
 
 
+@pytest.mark.slow
 def test_handovers_to_a_node_that_does_not_take_over_back_off(cluster):
     a, *others = cluster.nodes
     seen = {node: len(node.agent.log()) for node in others}
@@ -349,6 +351,7 @@ def test_handovers_to_a_node_that_does_not_take_over_back_off(cluster):
     cluster.give(a)
 
 
+@pytest.mark.slow
 def test_a_node_whose_haproxy_has_ended_releases_it(cluster):
     a = cluster.nodes[0]
     a.run("sh", "-c", "mount --bind /bin/false $(command -v haproxy) && kill $(pgrep --oldest -x haproxy)")
@@ -372,6 +375,7 @@ def partition(cluster, node):
         node.plug(True)
 
 
+@pytest.mark.slow
 def test_it_stays_away_from_a_flapping_machine(cluster, report):
     a = cluster.nodes[0]
     cluster.give(a)
@@ -393,6 +397,7 @@ def test_it_stays_away_from_a_flapping_machine(cluster, report):
     assert a not in cluster.holders()
 
 
+@pytest.mark.slow
 def test_the_holder_loses_its_power(cluster, report):
     a = cluster.nodes[0]
     cluster.give(a)
@@ -409,6 +414,7 @@ def test_the_holder_loses_its_power(cluster, report):
     cluster.stands_by(a)
 
 
+@pytest.mark.slow
 def test_a_manager_at_all_addresses_answers_from_the_floating_one(cluster):
     a, b, c = cluster.nodes
     cluster.manager(c).stop()
@@ -422,6 +428,7 @@ def test_a_manager_at_all_addresses_answers_from_the_floating_one(cluster):
         assert cluster.dig(transport, "NS", "elb.internal") == ["ns.elb.internal."]
 
 
+@pytest.mark.slow
 def test_it_moves_without_any_manager(cluster, report):
     for node in cluster.nodes:
         cluster.site.run_cais("workers", "activate", node.name)

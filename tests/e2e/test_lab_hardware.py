@@ -18,6 +18,8 @@ import container_images
 import harness
 from harness import wait_until
 
+pytestmark = pytest.mark.slow
+
 EXPECTED_EVENTS = {"core.failed"}  # On a dead disk.
 LAB = ("--workers", "2", "--spare-workers", "0", "--runtime", "process", "--preload-tasks")
 PROBE = pathlib.Path(__file__).with_name("hardware_probe.py")

@@ -35,6 +35,7 @@ def test_all_can_be_read(tmp_path):
     assert ["wrong.lab: line 1" in line for line in done.stderr.splitlines()] == [True], done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["gray-leader", "dead-disk", "database-zone-lost", "database-waits"])
 def test_it_holds(tmp_path, name):
     (tmp_path / f"{name}.lab").write_text(without_deadlines((SAMPLES / "scenarios" / f"{name}.lab").read_text()))
@@ -42,6 +43,7 @@ def test_it_holds(tmp_path, name):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_an_unhealthy_task_is_stopped_though_its_replacement_is_unhealthy_too(tmp_path):
     """The core of cascading-restart.lab, without the service whose health check must never fail, as it could on a busy machine."""
     (tmp_path / "scenario.lab").write_text(without_deadlines("""
@@ -57,6 +59,7 @@ def test_an_unhealthy_task_is_stopped_though_its_replacement_is_unhealthy_too(tm
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.limits_data
 def test_a_sample_has_memory_for_many_calls_that_wait_also_without_control_groups(tmp_path):
     (tmp_path / "scenario.lab").write_text(without_deadlines("""
@@ -74,6 +77,7 @@ def test_a_sample_has_memory_for_many_calls_that_wait_also_without_control_group
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_the_workers_beyond_the_first_hundred_are_started_too(tmp_path):
     """thundering-herd.lab needs this."""
     (tmp_path / "scenario.lab").write_text("managers 1; workers 103; runtime hollow\nwait until every worker connected within 2min\n")

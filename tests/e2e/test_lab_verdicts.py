@@ -5,6 +5,8 @@ import re
 import subprocess
 import xml.etree.ElementTree as ET
 
+import pytest
+
 from harness import CAIS, HANG_S, without_deadlines
 
 SMALL = "managers 1; zones 2; workers 2; runtime process"
@@ -140,6 +142,7 @@ def test_an_isolated_load_balancer_node_serves_nobody(tmp_path):
         """)
 
 
+@pytest.mark.slow
 def test_a_service_that_was_only_stable_is_no_plain_pass(tmp_path):
     _, _, result = play(tmp_path, """
         service mute count 1 runs sleep 600
@@ -149,6 +152,7 @@ def test_a_service_that_was_only_stable_is_no_plain_pass(tmp_path):
     assert [doubt.partition(" (")[0] for doubt in result["doubts"]] == ["mute was not seen to work"]
 
 
+@pytest.mark.slow
 def test_the_verdict_notes_a_cut_that_spared_the_tasks(tmp_path):
     status, output, _ = play(tmp_path, CALLERS + """cut w2 m1
         cut zone:b
@@ -159,6 +163,7 @@ def test_the_verdict_notes_a_cut_that_spared_the_tasks(tmp_path):
     assert "\n2 held, 0 did not; but the cut in line 6 spared the tasks" in output
 
 
+@pytest.mark.slow
 def test_a_program_that_only_gives_errors_is_inconclusive(tmp_path):
     status, output, result = play(tmp_path, """
         service broken count 1 in a runs python3 app.py 500
@@ -177,6 +182,7 @@ def test_a_program_that_only_gives_errors_is_inconclusive(tmp_path):
     assert doubt in ET.parse(tmp_path / "r.xml").findtext(".//error")
 
 
+@pytest.mark.slow
 def test_a_stable_release_that_gives_errors_is_no_plain_pass(tmp_path):
     _, output, _ = play(tmp_path, """
         service web count 1 runs python3 app.py 200
@@ -188,6 +194,7 @@ def test_a_stable_release_that_gives_errors_is_no_plain_pass(tmp_path):
     assert re.search(r"4 held, 0 did not; .*web (.* at the end|never gave)", output), output
 
 
+@pytest.mark.slow
 def test_a_service_that_never_started_is_reported_without_an_expectation(tmp_path):
     _, output, result = play(tmp_path, """
         stop w2; service absent count 1 on w2 runs sleep 600
@@ -198,6 +205,7 @@ def test_a_service_that_never_started_is_reported_without_an_expectation(tmp_pat
     assert re.search("the last deployment of web (had not finished|was rolled back)", output), output
 
 
+@pytest.mark.slow
 def test_a_fault_that_touches_nothing_is_inconclusive(tmp_path):
     status, output, result = play(tmp_path, CALLERS + """service idle count 1; wait until idle stable
         delay front back 1ms
@@ -209,6 +217,7 @@ def test_a_fault_that_touches_nothing_is_inconclusive(tmp_path):
     assert status == 1 and "inconclusive: the fault in line 7 touched no connection" in output
 
 
+@pytest.mark.slow
 def test_faults_count_what_they_touch(tmp_path):
     status, output, result = play(tmp_path, """
         service web count 1 in a stays; wait until every task answers
@@ -225,6 +234,7 @@ def test_faults_count_what_they_touch(tmp_path):
         assert "touched 0 tasks, 1 node" in text and "but the fault in line 4 touched no task" in text
 
 
+@pytest.mark.slow
 def test_a_starved_worker_is_not_blamed_on_the_service(tmp_path):
     """SIGSTOP, of which the lab's fault log knows nothing, stands for a machine that gives w2 no CPU."""
     (tmp_path / "send.py").write_text("""import json, os, signal, sys
@@ -242,6 +252,7 @@ os.kill(json.load(open(os.environ["CAIS_LAB_DIR"] + "/lab.json"))["nodes"][2]["p
     assert ET.parse(tmp_path / "r.xml").getroot().get("failures") == "0"
 
 
+@pytest.mark.slow
 def test_a_stall_is_measured(tmp_path):
     """The checker suspends the run, which is its shell's grandparent."""
     (tmp_path / "stall").write_text("run=$(cut -d' ' -f4 /proc/$1/stat); kill -STOP $run; sleep 5; kill -CONT $run; exit 1")

@@ -9,6 +9,8 @@ import pytest
 import harness
 from harness import wait_until
 
+pytestmark = pytest.mark.slow
+
 LAB = ("--workers", "1")
 GROUP = "/ecs/shop"
 LINES = 60

@@ -18,7 +18,7 @@ from managers import Managers
 from test_sns import Relay, serving
 
 MISSING = outside.MISSING + [name for name in ("pebble", "acme-tiny", "rclone", "restic") if not shutil.which(name)]
-pytestmark = pytest.mark.skipif(bool(MISSING), reason=f"not installed: {MISSING}")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(bool(MISSING), reason=f"not installed: {MISSING}")]
 
 
 @pytest.fixture

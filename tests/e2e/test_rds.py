@@ -173,6 +173,7 @@ def test_rights_in_ecs_and_secrets_manager_do_not_reach_an_instance(site):
         assert done.returncode != 0 and action in done.stderr
 
 
+@pytest.mark.slow
 def test_a_failed_conversion_to_multi_az_is_undone(site):
     home = site.lab.directory / "file-systems/fs-rds" / site.service("pg")
     home.parent.mkdir(exist_ok=True)
@@ -185,6 +186,7 @@ def test_a_failed_conversion_to_multi_az_is_undone(site):
     (home / "live/db").mkdir(parents=True)  # The next conversion must not trust what an earlier one has left.
 
 
+@pytest.mark.slow
 def test_modifications_act_and_keep_the_data(site):
     site.set_parameter("pg", "rds.force_ssl", "0", "pending-reboot")
     assert site.describe("pg")["DBParameterGroups"][0]["ParameterApplyStatus"] == "pending-reboot"
@@ -197,6 +199,7 @@ def test_modifications_act_and_keep_the_data(site):
     assert site.sql("pg", "select 1", password, sslmode="disable") == [1]
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not ENCRYPTS, reason="no fscrypt or loop devices")
 def test_encrypted_rows_and_snapshots_are_not_in_the_raw_bytes(site):
     site.wait("ha")
@@ -209,6 +212,7 @@ def test_encrypted_rows_and_snapshots_are_not_in_the_raw_bytes(site):
         assert raw_bytes.files_with("hidden-42", site.lab.directory / unlocked)
 
 
+@pytest.mark.slow
 def test_a_database_whose_files_are_gone_does_not_come_back_empty(site):
     live = site.lab.directory / "file-systems/fs-rds" / site.service("pg") / "live"
     shutil.rmtree(live)
@@ -218,6 +222,7 @@ def test_a_database_whose_files_are_gone_does_not_come_back_empty(site):
     site.rds.delete_db_instance(DBInstanceIdentifier="pg", SkipFinalSnapshot=True)
 
 
+@pytest.mark.slow
 def test_mariadb_is_restored_as_it_was(site):
     site.wait_saved(DBSnapshotIdentifier="manual")
     site.mariadb("maria", "insert into kept values (9)")
@@ -268,6 +273,7 @@ def application(site):
     return Application(site)
 
 
+@pytest.mark.slow
 def test_an_experiment_forces_a_failover(site, application):
     def policy(**statement):
         return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", **statement}]})
@@ -288,6 +294,7 @@ def test_an_experiment_forces_a_failover(site, application):
     assert not application.lost_in("ha")
 
 
+@pytest.mark.slow
 def test_no_commit_is_lost_when_the_zone_loses_power(site, application):
     for _ in range(int(os.environ.get("E2E_FAULTS", "1"))):
         zone, leader = site.wait("ha")["AvailabilityZone"], site.lab.leader()
@@ -309,6 +316,7 @@ def test_no_commit_is_lost_when_the_zone_loses_power(site, application):
             assert seconds < 30
 
 
+@pytest.mark.slow
 def test_a_final_snapshot_has_every_commit(site, application):
     site.rds.delete_db_instance(DBInstanceIdentifier="ha", FinalDBSnapshotIdentifier="final")
     site.wait_saved(DBSnapshotIdentifier="final")
@@ -321,6 +329,7 @@ def test_a_final_snapshot_has_every_commit(site, application):
     assert not application.lost_in("again")
 
 
+@pytest.mark.slow
 def test_security_groups_guard_it(site, application):
     site.ec2.revoke_security_group_ingress(GroupId=site.group, IpProtocol="tcp", FromPort=3306, ToPort=5440, CidrIp="0.0.0.0/0")
     probe = ("exec", "--dir", site.lab.directory, application.id, "--", "pg_isready", "-h", "again.rds.internal", "-t", "1")
@@ -329,6 +338,7 @@ def test_security_groups_guard_it(site, application):
     wait_until("it is open", lambda: "accepting connections" in site.lab.run_cais(*probe).stdout)
 
 
+@pytest.mark.slow
 def test_deletion_leaves_only_manual_snapshots(site):
     site.rds.modify_db_instance(DBInstanceIdentifier="again", BackupRetentionPeriod=7)
     site.wait_saved(SnapshotType="automated")

@@ -8,7 +8,7 @@ import test_rds
 from harness import wait_until
 from test_rds import PASSWORD, refused
 
-pytestmark = pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))]
 
 LAB = ("--workers", "1", "--runtime", "runc")
 

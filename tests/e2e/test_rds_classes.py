@@ -14,7 +14,7 @@ import pytest
 import databases
 from test_rds import PASSWORD, Site
 
-pytestmark = pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))]
 
 LAB = ("--workers", "1", "--runtime", "runc")
 
@@ -90,7 +90,6 @@ def test_a_new_password_does_not_follow_a_moved_tag(site, layout):
     assert inside(site, "pg", "printenv BUILD") == ["first"]
 
 
-@pytest.mark.slow
 def test_a_new_version_changes_the_image(site, layout):
     layout.publish("15.1", "third")
     site.rds.modify_db_instance(DBInstanceIdentifier="pg", EngineVersion="15.1", ApplyImmediately=True)
@@ -120,7 +119,6 @@ def test_a_snapshot_has_exact_numbers_and_survives_a_stale_view(site):
     assert site.mariadb("files", "select * from myisam join aria") == ["1", "2"]
 
 
-@pytest.mark.slow
 def test_a_dump_as_in_earlier_releases_is_restored(site):
     """An image without mariadb-backup still gets such snapshots. The view can be loaded only after its definer."""
     site.wait("maria")

@@ -15,7 +15,7 @@ import rds_members
 from harness import wait_until
 from rds_members import PASSWORD, position
 
-pytestmark = pytest.mark.skipif(bool(rds_members.missing()), reason=str(rds_members.missing()))
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(bool(rds_members.missing()), reason=str(rds_members.missing()))]
 
 BUSYBOX = pytest.param(True, marks=[pytest.mark.slow, pytest.mark.skipif(not shutil.which("busybox"), reason="no busybox")], id="busybox")
 LOCAL = "set synchronous_commit = local"
@@ -136,7 +136,6 @@ def test_settings_that_would_undo_the_replication_are_refused(group):
     assert done.returncode == 1 and "the image has no postgres" in done.stderr and "rds-image-postgres" in done.stderr
 
 
-@pytest.mark.slow
 def test_a_rolling_change_lowers_a_limit_and_sets_the_password_once(group):
     first, second = group.standbys()
     old = group.primary
@@ -153,7 +152,6 @@ def test_a_rolling_change_lowers_a_limit_and_sets_the_password_once(group):
     assert "the second" not in "".join(member.log.read_text() for member in (old, first, second))
 
 
-@pytest.mark.slow
 def test_a_new_disk_is_copied_and_counts_only_as_a_voter(group):
     replaced, other = group.standbys()
     identity = replaced.report()["id"]
@@ -173,7 +171,6 @@ def test_a_new_disk_is_copied_and_counts_only_as_a_voter(group):
     switch_to(group, replaced)
 
 
-@pytest.mark.slow
 def test_an_absent_member_costs_bounded_space_and_is_copied_again(group):
     primary, absent = group.primary, group.standbys()[0]
     primary.stop(signal.SIGTERM)
@@ -195,7 +192,6 @@ def test_an_absent_member_costs_bounded_space_and_is_copied_again(group):
     switch_to(group, absent)
 
 
-@pytest.mark.slow
 def test_a_promotion_that_no_one_saw_is_undone(group):
     """The elected member promotes and fails. Its timeline is higher than the others', and is not the next primary's parent."""
     lost, others = group.standbys()[0], [group.primary, group.standbys()[1]]
@@ -211,7 +207,6 @@ def test_a_promotion_that_no_one_saw_is_undone(group):
     switch_to(group, lost)
 
 
-@pytest.mark.slow
 def test_a_partly_received_timeline_does_not_hide_the_end_of_its_parent(group):
     """A standby gets a new timeline's first segment from its start, which repeats records that the standby has."""
     member, old = group.standbys()[0], group.term
@@ -228,7 +223,6 @@ def test_a_partly_received_timeline_does_not_hide_the_end_of_its_parent(group):
     switch_to(group, member)
 
 
-@pytest.mark.slow
 def test_a_hanging_repair_delays_no_fence_and_does_not_vote(group):
     old, others = group.primary, group.standbys()
     group.appoint(group.fence(others)[0], others)
@@ -255,7 +249,6 @@ def test_a_hanging_repair_delays_no_fence_and_does_not_vote(group):
     switch_to(group, old)
 
 
-@pytest.mark.slow
 def test_a_frozen_primary_is_noticed_and_fenced(group):
     group.primary.kill(SERVER, signal.SIGSTOP)
     for member in group.standbys():
@@ -263,7 +256,6 @@ def test_a_frozen_primary_is_noticed_and_fenced(group):
     group.elect()
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("strace"), reason="no strace")
 def test_a_primary_whose_log_cannot_be_synced_reports_that(group):
     primary = group.primary
@@ -280,7 +272,6 @@ def test_a_primary_whose_log_cannot_be_synced_reports_that(group):
         commit.result()
 
 
-@pytest.mark.slow
 def test_a_snapshot_starts_another_group_that_requires_tls(group):
     """The snapshot has a later timeline, and other passwords."""
     restored = rds_members.Group()

@@ -20,7 +20,7 @@ from harness import wait_until
 from test_floating_addresses import ADDRESS, GRACE_S, MISSING, Load, in_background
 from test_setup import refusal
 
-pytestmark = pytest.mark.skipif(MISSING is not None, reason=str(MISSING))
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(MISSING is not None, reason=str(MISSING))]
 
 STEPS = guide.steps(guide.GUIDES / "machines.md")
 ENDPOINT = f"http://{ADDRESS}:{machines.API_PORT}"
@@ -238,7 +238,6 @@ class TestReboot:
         assert "raft.leader" in leader.log().rpartition("manager.stopping")[2], "it saw the next term begin"
         wait_until("the refusal", lambda: "would have no majority" in shop.refusal("reboot", "--dry-run"))
 
-    @pytest.mark.slow
     def test_without_managers_the_worker_stops_its_tasks_itself(self, shop):
         shop.site.run_cais("workers", "activate", "b")
         wait_until("the database is back", lambda: shop.journal()[-1] == "started")
@@ -301,7 +300,6 @@ class TestReplace:
         wait_until("d votes", lambda: [each["name"] for each in listed(a, "managers") if each["role"] == "voter"] == ["a", "b", "d"])
         wait_until("d serves", lambda: "nginx" in (site.fetch(a, d.address) or ""))
 
-    @pytest.mark.slow
     def test_under_the_same_name(self, site):
         a, b = site.machines["a"], site.machines["b"]
         b.power_off()

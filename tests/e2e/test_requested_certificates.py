@@ -180,6 +180,7 @@ def test_no_expired_certificate_is_served_in_two_years(site):
     wait_until("/metrics has the days", lambda: site.metric("days_to_expiry", arn) == 48)
 
 
+@pytest.mark.slow
 def test_an_acme_server_issues_and_the_next_leader_renews(site):
     pebble = Pebble(site)
     site.up()
@@ -230,6 +231,7 @@ def test_an_acme_server_issues_and_the_next_leader_renews(site):
     wait_until("the failures are over", lambda: site.metric("failed_attempts", arn) == 0)
 
 
+@pytest.mark.slow
 def test_a_rate_limit_is_obeyed_and_only_a_used_certificate_is_renewed(site):
     """nginx, in front of Pebble, refuses new orders while a file exists."""
     def orders():
@@ -278,6 +280,7 @@ def test_a_rate_limit_is_obeyed_and_only_a_used_certificate_is_renewed(site):
             site.wait_for(arn, Status="ISSUED", RenewalEligibility="ELIGIBLE")
 
 
+@pytest.mark.slow
 def test_an_untrusted_acme_server_is_refused_until_a_setting_names_its_authority(site):
     pebble = Pebble(site)
     self_signed(site.path / "other", f"IP:{pebble.host}", 30)
@@ -293,6 +296,7 @@ def test_an_untrusted_acme_server_is_refused_until_a_setting_names_its_authority
     assert "CERTIFICATE_VERIFY_FAILED" in site.log("m1") and "Traceback" not in site.log("m1")
 
 
+@pytest.mark.slow
 def test_a_restored_cluster_renews_and_a_new_authority_replaces_the_private_one(site):
     site.bootstrap()
     site.connect()
@@ -314,6 +318,7 @@ def test_a_restored_cluster_renews_and_a_new_authority_replaces_the_private_one(
     assert '"authority_key":"(not shown)","account_key":"(not shown)"' in dump
 
 
+@pytest.mark.slow
 def test_an_imported_certificate_counts_down_to_zero(site):
     self_signed(site.path / "own", f"DNS:{NAME}", 30)
     site.bootstrap()
@@ -327,6 +332,7 @@ def test_an_imported_certificate_counts_down_to_zero(site):
     assert site.metric("expiry_timestamp_seconds", arn) == site.describe(arn)["NotAfter"].timestamp()
 
 
+@pytest.mark.slow
 def test_the_commands_of_the_manual(fresh_lab):
     def acm(*words):
         return fresh_lab.aws(*words, service="acm")

@@ -10,6 +10,8 @@ from harness import HANG_S, wait_until
 from test_blue_green import call, go_on, newest, pause_at, traffic, wait_paused, wait_status
 from traffic import Traffic
 
+pytestmark = pytest.mark.slow
+
 PORT = 8080
 LOOKS = 3000
 CANARY = 10.0  # Percent. LOOKS requests measure it to within four standard deviations, 2.2 %, except once in 16,000 runs.

@@ -12,7 +12,7 @@ import site_database_faults as kinds
 import site_faults
 from site_faults import Fault
 
-pytestmark = pytest.mark.skipif(site_database.missing() is not None, reason=str(site_database.missing()))
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(site_database.missing() is not None, reason=str(site_database.missing()))]
 
 INJECTS_FAULTS = True
 SHORT = [
@@ -39,17 +39,14 @@ def test_the_short_series(site):
     site_faults.play(site, SHORT, "the short series")
 
 
-@pytest.mark.slow
 def test_planned_events_cause_a_switchover(site):
     site_faults.play(site, PLANNED, "the planned events")
 
 
-@pytest.mark.slow
 def test_a_replaced_machine_gets_a_member_that_votes(site):
     site_faults.play(site, [Fault(kinds.replace, "primary", 0)], "a replacement")
 
 
-@pytest.mark.slow
 def test_a_seeded_series_of_database_faults(site):
     seed = int(os.environ.get("CAIS_SEED", time.strftime("%Y%m%d", time.gmtime())))
     series = site_faults.seeded(seed, int(os.environ.get("E2E_FAULTS", "30")), kinds.KINDS, kinds.ROLES)

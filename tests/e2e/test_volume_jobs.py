@@ -378,6 +378,7 @@ class Campaign:
         return "failure" if "problem" in job else kind
 
 
+@pytest.mark.slow
 def test_a_job_that_is_killed_at_any_moment_leaves_one_whole_copy(saved):
     volume, backed_up, _ = saved
     campaign = Campaign(volume, rounds=3)
@@ -388,6 +389,7 @@ def test_a_job_that_is_killed_at_any_moment_leaves_one_whole_copy(saved):
         assert contents(volume.path()) == whole
 
 
+@pytest.mark.slow
 def test_a_job_that_is_killed_beside_a_task_loses_no_write(lab, image, saved):
     volume = Volume(lab, "busy", image, volume_jobs.APPENDER)
     volume.serve()
@@ -411,6 +413,7 @@ def test_a_job_that_is_killed_beside_a_task_loses_no_write(lab, image, saved):
 
 # ---- last, because it removes a worker
 
+@pytest.mark.slow
 def test_a_scheduled_backup_brings_a_volume_back_after_its_worker_is_gone(lab, image, saved):
     volume, flags = Volume(lab, "scheduled", image), saved[2]
     volume.serve()
