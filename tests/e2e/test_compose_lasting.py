@@ -200,6 +200,18 @@ def test_volumes_follow_the_image_and_pin_only_who_has_them(lab, project):
 
 
 @pytest.mark.slow
+def test_renewing_a_service_s_volumes_spares_its_dependencies(project):
+    project.write({"db": box(volumes=["/data"]), "web": box(volumes=["/data"], depends_on=["db"])})
+    project.up()
+    first = project.ids("db")
+    for name in ("db", "web"):
+        project.shell(name, "touch /data/old")
+    project.up("-V", "web")
+    assert [project.shell(name, "ls /data; echo end").split() for name in ("db", "web")] == [["old", "end"], ["end"]]
+    assert project.ids("db") == first
+
+
+@pytest.mark.slow
 def test_a_task_writes_nothing_until_up_has_given_it_its_image_s_volumes(lab, project):
     move_tag(project, 1, ["/state"])
     project.write({"db": box(scale=0)})

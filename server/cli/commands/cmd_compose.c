@@ -83,8 +83,11 @@ static int up_main(int argc, char **argv)
     counts = parse_scales(&run.project, scales, scale_count);
     if (!compose_find_cluster(&run))
         return compose_finish_change(&run, NULL, NULL);
-    for (size_t i = 0; i < run.read.service_count; i++)
+    run.options.named = pool_pack(&run.project, "{}");
+    for (size_t i = 0; i < run.read.service_count; i++) {
         plan_select(&run.plan, names[i], !omits_dependencies);
+        set_add(run.options.named, names[i]);
+    }
     deploy_build_plan(&run.plan, run.contact, &run.options, counts);
     compose_print_notes(&run);
     deploy_init(&run.deploy, &run.plan, run.contact, &run.options);

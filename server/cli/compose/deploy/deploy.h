@@ -17,6 +17,7 @@ struct deploy_options {
     bool removes_images;     /* Also the latest builds, once no service uses them. */
     uint32_t timeout_s;
     bool creates_volumes; /* External ones may be missing. */
+    json_t *named;        /* The set of services on the command line. Empty or NULL means all. */
 };
 
 struct deploy {

@@ -78,6 +78,9 @@ void kept_volumes_renew(struct deploy *deploy)
             service->owner ? plan_ecs_name(deploy->project, service->owner) : service->ecs_name;
         json_t *names = pool_pack(deploy->project, "{}");
 
+        if (json_object_size(deploy->options.named) > 0 &&
+            !json_object_get(deploy->options.named, service->name))
+            continue;
         foreach_member (volume, service->shared_volumes)
             if (strstr(volume.key, mark))
                 set_add(names, volume.key);
@@ -94,6 +97,8 @@ void kept_volumes_renew(struct deploy *deploy)
         }
         volumes_remove(deploy, names);
     }
+    if (!project_failed(deploy->project)) /* Another attempt must not delete the new volumes. */
+        deploy->options.renews_volumes = false;
 }
 
 void kept_volumes_list(struct deploy *deploy, json_t *names)

@@ -100,7 +100,7 @@ void kept_volumes_recall(struct deploy *deploy);
 bool kept_volumes_discover(struct deploy *deploy, struct plan_service *service,
                            const char *definition);
 
-/* Stop the plan's services that have anonymous volumes, and delete those. */
+/* Stop the named services that have anonymous volumes, and delete those. */
 void kept_volumes_renew(struct deploy *deploy);
 
 /* Add all of the project's anonymous volumes to a set. */
