@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+import advice
 import compose
 import container_images
 import harness
@@ -272,6 +273,13 @@ def test_a_project_of_version_0_3_0_is_not_restarted_until_it_opts_in(lab, proje
     assert project.shell("db", "cat /data/rows") == "row"
     if not opts_in:
         return
+    errors = project.fails("--upgrade")
+    assert "web: the upgrade would lose the data in /anonymous" in errors and "db: the upgrade would lose the data in /state" in errors, errors
+    assert ([project.ids(name) for name in ("web", "db", "agent")], compose.inventory(lab)) == before
+    lab.client().update_service(service="app-web", desiredCount=0)
+    terminal = advice.Terminal(lab.directory, cwd=project.path, IMAGE=project.variables["IMAGE"], PORT=str(project.variables["PORT"]))
+    terminal.cais("compose up --upgrade")
+    terminal.follow("the rest with `cais services scale")
     project.up("--upgrade")
     assert project.shell("db", "hostname; echo $VERSION; cat /more/x").split() == ["db", "1", "kept"]
     result = project.up()

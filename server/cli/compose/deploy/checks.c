@@ -12,6 +12,7 @@
 #include "server/cli/compose/deploy/links.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/compose/deploy/steps.h"
+#include "server/cli/compose/deploy/stopping.h"
 #include "server/cli/reply.h"
 #include "storage/files/file.h"
 
@@ -263,6 +264,7 @@ void deploy_check(struct deploy *deploy)
     check_owners(deploy, KIND_NAME, "delete that Cloud Map service");
     check_owners(deploy, KIND_RULE, "choose another host or path");
     check_services(deploy);
+    services_check_upgrade(deploy);
     links_check(deploy);
     databases_check(deploy);
     placement_check(deploy);

@@ -55,23 +55,54 @@ static bool is_lost(const json_t *definition, const char *path)
            !text_equals(text_at(volume, "dockerVolumeConfiguration.scope"), "shared");
 }
 
-void service_check_stop(struct deploy *deploy, const char *service)
+/* Return the paths whose data Docker would keep, and that end with the service's only task. */
+static json_t *lost_paths(struct deploy *deploy, const char *service)
 {
     const json_t *described = described_of(deploy, service), *definition;
+    json_t *paths = pool_pack(deploy->project, "{}");
 
     if (reply_number(described, "runningCount") != 1 || is_daemon(described))
-        return;
+        return paths;
     definition =
         value_at(definition_find(deploy, text_at(described, "taskDefinition")), "taskDefinition");
     foreach_item (item, definition ? volume_paths(deploy, service) : NULL) {
         const char *path = path_clean(deploy->project, json_string_value(item));
 
         if (*path == '/' && is_lost(definition, path))
-            project_error(deploy->project, service,
-                          "would lose the data in %s, which is in no lasting volume. Nothing was "
-                          "stopped; `cais services scale %s 0` stops it anyway",
-                          path, text_at(described, "serviceName"));
+            set_add(paths, path);
     }
+    return paths;
+}
+
+void service_check_stop(struct deploy *deploy, const char *service)
+{
+    foreach_member (path, lost_paths(deploy, service))
+        project_error(deploy->project, service,
+                      "would lose the data in %s, which is in no lasting volume. Nothing was "
+                      "stopped; `cais services scale %s 0` stops it anyway",
+                      path.key, plan_ecs_name(deploy->project, service));
+}
+
+/* This does not depend on --upgrade, because a plain `up` continues a partial upgrade. */
+void services_check_upgrade(struct deploy *deploy)
+{
+    json_t *lost = pool_pack(deploy->project, "{}"); /* No call is sent after the first error. */
+
+    foreach_service (service, deploy->plan) {
+        const json_t *in_use = deploy->plan->is_legacy ? NULL : definition_in_use(deploy, service);
+
+        if (in_use && !tag_value(value_at(in_use, "tags"), RULES_TAG) && !service->is_one_off &&
+            !json_is_true(value_at(service->model, STATELESS_KEY)) &&
+            reply_number(described_of(deploy, service->name), "desiredCount") > 0)
+            json_object_set(lost, service->name, lost_paths(deploy, service->name));
+    }
+    foreach_member (service, lost)
+        foreach_member (path, service.value)
+            project_error(deploy->project, service.key,
+                          "the upgrade would lose the data in %s, which is in no lasting volume. "
+                          "Copy out what you need (docs/guides/compose.md), discard the rest with "
+                          "`cais services scale %s 0`, and repeat this command",
+                          path.key, plan_ecs_name(deploy->project, service.key));
 }
 
 /* ---- changes */

@@ -13,6 +13,9 @@
  */
 void service_check_stop(struct deploy *deploy, const char *service);
 
+/* Refuse the same loss for the planned services that leave the rules of version 0.3.0. */
+void services_check_upgrade(struct deploy *deploy);
+
 /* Begin to stop the service. Return false if it was stopped already. */
 bool service_stop(struct deploy *deploy, const char *service);
 
