@@ -213,6 +213,20 @@ def test_renewing_a_service_s_volumes_spares_its_dependencies(project):
 
 
 @pytest.mark.slow
+def test_a_reader_keeps_the_volume_of_a_writer_in_a_disabled_profile(project):
+    (project.path / "certs").mkdir()
+    (project.path / "certs/cert").write_text("old\n")
+    reader = {"web": box(volumes=["./certs:/certs:ro"])}
+    project.write({**reader, "renew": {"image": "$IMAGE", "command": "sh -c 'echo new >/out/cert'", "volumes": ["./certs:/out"], "profiles": ["tools"]}})
+    project.run("run", "renew")
+    assert not any("no service writes" in note for note in project.up()["notes"])
+    assert project.shell("web", "cat /certs/cert") == "new"
+    project.write(reader)
+    assert any("no service writes" in note for note in project.up()["importantNotes"])
+    assert project.shell("web", "cat /certs/cert") == "old"
+
+
+@pytest.mark.slow
 def test_a_task_writes_nothing_until_up_has_given_it_its_image_s_volumes(lab, project):
     move_tag(project, 1, ["/state"])
     project.write({"db": box(scale=0)})

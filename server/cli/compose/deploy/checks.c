@@ -100,6 +100,13 @@ static void check_data(struct deploy *deploy)
                           "move them away, or remove it with `cais volumes remove %s`%s",
                           volume.key, volume.key,
                           deploy->plan->is_legacy ? ". With --upgrade, both can stay" : "");
+    foreach_member (volume, deploy->plan->unused_volumes)
+        if (array_find(volumes, "name", volume.key))
+            project_warn(project, json_string_value(volume.value),
+                         "no service writes to this path any more, so the local files are mounted, "
+                         "and not the data in the volume %s. To mount that, remove :ro; if you do "
+                         "not need it, remove the volume",
+                         volume.key);
     check_sizes(deploy, volumes);
     foreach_member (secret, deploy->plan->external_secrets)
         if (!call_unless(deploy, "*NotFoundException", SECRETS "DescribeSecret", "{s:s}",

@@ -53,24 +53,41 @@ const char *plan_path_in_mount(struct project *project, const struct plan_servic
     return target;
 }
 
+/* Add those of the `mounted` directories to which the service can write. */
+static void add_written(struct compose_plan *plan, const struct plan_service *service,
+                        json_t *mounted)
+{
+    foreach_item (mount, value_at(service->model, "volumes")) {
+        const char *source = mount_index < ITEMS_MAX && !value_at(mount, "read_only")
+                                 ? local_directory(plan->project, mount)
+                                 : NULL;
+
+        if (!source)
+            continue;
+        foreach_member (dir, mounted)
+            if (path_is_within(dir.key, source) && !json_object_get(plan->written, dir.key) &&
+                plan_path_in_mount(plan->project, service, mount, dir.key))
+                set_add(plan->written, dir.key);
+    }
+}
+
+/* Disabled profiles count, so that a reader has the same volume with and without its writer. */
 void plan_find_written(struct compose_plan *plan)
 {
     struct project *project = plan->project;
-    json_t *mounted = pool_pack(project, "{}");
+    json_t *mounted = pool_pack(project, "{}"), *models = pool_pack(project, "[]");
 
     foreach_service (service, plan)
-        foreach_item (mount, value_at(service->model, "volumes"))
+        json_array_append(models, service->model);
+    json_array_extend(models, project->disabled);
+    foreach_item (model, models)
+        foreach_item (mount, value_at(model, "volumes"))
             if (mount_index < ITEMS_MAX)
                 set_add(mounted, local_directory(project, mount));
     foreach_service (service, plan)
-        foreach_item (mount, service->database ? NULL : value_at(service->model, "volumes")) {
-            const char *source = mount_index < ITEMS_MAX && !value_at(mount, "read_only")
-                                     ? local_directory(project, mount)
-                                     : NULL;
-
-            foreach_member (dir, source ? mounted : NULL)
-                if (path_is_within(dir.key, source) && !json_object_get(plan->written, dir.key) &&
-                    plan_path_in_mount(project, service, mount, dir.key))
-                    set_add(plan->written, dir.key);
-        }
+        if (!service->database)
+            add_written(plan, service, mounted);
+    foreach_item (model, project->disabled)
+        if (!json_is_true(value_at(model, DATABASE_KEY)))
+            add_written(plan, &(struct plan_service){.model = model}, mounted);
 }

@@ -178,6 +178,9 @@ static void check_overlap(struct compose_plan *plan, const char *path, json_t *m
 /* Return whether any service may write to this path or below it. */
 static bool is_written(const struct compose_plan *plan, const char *path)
 {
+    foreach_member (dir, plan->written) /* This includes disabled profiles. */
+        if (path_is_within(dir.key, path))
+            return true;
     foreach_service (service, plan)
         foreach_item (mount, value_at(service->model, "volumes"))
             if (text_at(mount, "source") && !value_at(mount, "read_only") &&
@@ -313,6 +316,9 @@ static void plan_local_bind(struct compose_plan *plan, struct plan_service *serv
     } else {
         add_empty_directory(plan, service, path, mount);
     }
+    if (!json_object_get(plan->written, path))
+        set_text(plan->unused_volumes, volume_for_path(plan->project, path),
+                 origin_at(plan, mount, NULL));
     add_inner_volumes(plan, service, path, mount);
 }
 

@@ -257,6 +257,7 @@ void plan_init(struct compose_plan *plan, struct project *project, bool is_lab)
                                   .external_secrets = pool_pack(project, "{}"),
                                   .hidden_volumes = pool_pack(project, "{}"),
                                   .named_volumes = pool_pack(project, "{}"),
+                                  .unused_volumes = pool_pack(project, "{}"),
                                   .written = pool_pack(project, "{}"),
                                   .node_addresses = pool_pack(project, "{}"),
                                   .selected = pool_pack(project, "{}"),

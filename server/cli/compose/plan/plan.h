@@ -92,6 +92,7 @@ struct compose_plan {
      * `staysOnWorker` if that key is not to be advised, and SIZE_KEY's `size` and `sizeOrigin`.
      * Each may be absent. */
     json_t *named_volumes;
+    json_t *unused_volumes; /* Name -> origin, of those that local paths would be if written. */
     json_t *written;        /* The set of local directories that are volumes. Empty if is_legacy. */
     json_t *node_addresses; /* Address -> origin, of those in `ports` that a node must have. */
     json_t *selected;       /* The set of the only services to deploy, or empty for all. */

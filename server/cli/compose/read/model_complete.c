@@ -258,6 +258,17 @@ static bool is_enabled(const json_t *service, json_t *profiles)
     return !own;
 }
 
+/* Such a service is not checked, but its mounts decide which directories are volumes. */
+static void keep_disabled(struct project *project, json_t *service)
+{
+    foreach_item (mount, value_at(service, "volumes")) {
+        if (!text_at(mount, "target"))
+            return;
+        set_text(mount, "target", path_clean(project, text_at(mount, "target")));
+    }
+    json_array_append(project->disabled, service);
+}
+
 void model_complete(struct project *project, json_t *profiles)
 {
     json_t *services = ensure_object(project->model, "services"),
@@ -273,8 +284,10 @@ void model_complete(struct project *project, json_t *profiles)
         return;
     foreach_member (service, services)
         drop_stale_dependencies(project, service.value);
+    project->disabled = pool_pack(project, "[]");
     foreach_member (service, services) {
         if (!is_enabled(service.value, profiles)) {
+            keep_disabled(project, service.value);
             json_object_del(services, service.key);
             continue;
         }
