@@ -227,6 +227,21 @@ def test_a_reader_keeps_the_volume_of_a_writer_in_a_disabled_profile(project):
 
 
 @pytest.mark.slow
+def test_an_image_stays_through_a_rollback_and_down(project):
+    project.write({"a": box()})
+    project.up()
+    other = project.path.parent / "other"
+    container_images.make_image(other, {"Cmd": ["false"], "Env": ["PATH=/bin"]})
+    project.write({"a": {"image": f"oci:{other}:latest", "restart": "always"}})
+    assert "is rolled back" in project.fails()
+    project.run("down")
+    move_tag(project, 2)
+    project.write({"a": box()})
+    project.up()
+    assert project.shell("a", "echo $VERSION") == "1"
+
+
+@pytest.mark.slow
 def test_a_task_writes_nothing_until_up_has_given_it_its_image_s_volumes(lab, project):
     move_tag(project, 1, ["/state"])
     project.write({"db": box(scale=0)})

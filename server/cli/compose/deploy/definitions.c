@@ -276,6 +276,23 @@ static void add_uses(struct project *project, const json_t *described, json_t *u
     }
 }
 
+/* Return the revision that is to keep the family's pin, or NULL. After a rollback, the one that its
+ * service had is not the newest. */
+static const char *find_pinned(struct deploy *deploy, const char *family, json_t *arns)
+{
+    const json_t *last_used = json_object_get(deploy->last_used, family);
+    const char *found = NULL;
+
+    foreach_item (item, arns) {
+        const json_t *described = describe(deploy, json_string_value(item));
+
+        if (is_own(deploy, described) && pin_of_definition(described) &&
+            (!found || json_equal(item, last_used)))
+            found = json_string_value(item);
+    }
+    return found;
+}
+
 static void prune_family(struct deploy *deploy, const char *family, bool keeps_pin, json_t *used)
 {
     const json_t *service = json_object_get(deploy->services, family);
@@ -286,8 +303,10 @@ static void prune_family(struct deploy *deploy, const char *family, bool keeps_p
                                 json_object_get(deploy->plan->omitted, family)
                             ? MIN(active_count, REVISIONS_KEPT)
                             : 0;
+    const char *pinned;
 
     json_array_extend(arns, list_revisions(deploy, family, "INACTIVE"));
+    pinned = keeps_pin && kept == 0 ? find_pinned(deploy, family, arns) : NULL;
     foreach_item (item, arns) {
         const char *arn = json_string_value(item);
         const json_t *described = describe(deploy, arn);
@@ -297,9 +316,9 @@ static void prune_family(struct deploy *deploy, const char *family, bool keeps_p
             add_uses(deploy->project, described, used);
         else if (!is_own(deploy, described))
             continue;
-        else if (item_index > 0 || !keeps_pin || !pin_of_definition(described))
+        else if (!text_equals(pinned, arn))
             definition_delete(deploy, arn);
-        else if (active_count > 0)
+        else if (item_index < active_count)
             deregister(deploy, arn);
     }
 }

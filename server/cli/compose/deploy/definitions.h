@@ -44,7 +44,7 @@ const char *secret_ensure(struct deploy *deploy, json_t *content);
 void logins_apply(struct deploy *deploy);
 
 /* Remove old revisions, keeping a few for rollbacks, and what only they named. With `keeps_pins`,
- * the last one of a service that is gone stays, inactive. */
+ * the last pinned one that a removed service had stays, inactive. */
 void definitions_prune(struct deploy *deploy, bool keeps_pins);
 
 /* legacy.c: return the value for compose_plan.is_legacy. */

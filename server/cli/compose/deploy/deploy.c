@@ -20,6 +20,7 @@ void deploy_init(struct deploy *deploy, struct compose_plan *plan, struct contac
                               .options = *options,
                               .ids = pool_pack(project, "{}"),
                               .surveys = pool_pack(project, "{}"),
+                              .last_used = pool_pack(project, "{}"),
                               .changes = pool_pack(project, "[]"),
                               .conditions = pool_pack(project, "[]")};
     services_list(deploy);
@@ -41,6 +42,7 @@ static json_t *remove_obsolete(struct deploy *deploy, bool with_orphans)
         if (!text_equals(text_at(actual.value, "status"), "ACTIVE") ||
             (!is_omitted && (planned ? planned->is_job || planned->owner : with_orphans))) {
             json_array_append(obsolete, actual.value);
+            set_text(deploy->last_used, actual.key, text_at(actual.value, "taskDefinition"));
         } else if (is_omitted) {
             json_array_append(orphans, actual.value);
         } else if (!planned) {

@@ -35,9 +35,10 @@ struct deploy {
     json_t *surveys;            /* Path -> what copies.c has read there. */
     json_t *changes;            /* What was changed, for the user. */
     json_t *conditions;         /* The last result of services_read(). */
-    json_t *definitions;    /* ARN -> description, of those that were read; see definitions.c. */
-    json_t *families;       /* The project's task definition families, or NULL until listed. */
-    json_t *pins;           /* Service -> pin (pins.h), or NULL until they are read. */
+    json_t *definitions; /* ARN -> description, of those that were read; see definitions.c. */
+    json_t *families;    /* The project's task definition families, or NULL until listed. */
+    json_t *last_used;   /* ECS name -> the definition's ARN, of the services that were removed. */
+    json_t *pins;        /* Service -> pin (pins.h), or NULL until they are read. */
     const char *repository; /* HOST/REPOSITORY, once it is known (store.h). */
     bool was_answered;
     bool may_retry; /* The error is a manager's failure, as in a change of leader. */
