@@ -191,7 +191,10 @@ def test_volumes_follow_the_image_and_pin_only_who_has_them(lab, project):
     project.up("--pull", "always")
     assert project.shell("one", "echo $VERSION; cat /a/x /b/x; ls -d /c").split() == ["2", "old", "/c"]
     assert project.up()["changes"] == []
+    assert "each would get an empty /a" in project.fails("--scale", "one=2")
+    project.write({**services, "one": box(**{"x-cais-stateless": True})}, volumes={"named": None})
     project.up("--scale", "one=2")
+    project.write(services, volumes={"named": None})
     assert len({lab.run_cais("exec", "--dir", lab.directory, task.id, "--", "hostname").stdout for task in project.tasks("one")}) == 2
     project.up()
     assert project.shell("one", "hostname; cat /a/x").split() == ["one", "old"]
@@ -210,6 +213,7 @@ def test_renewing_a_service_s_volumes_spares_its_dependencies(project):
     project.up("-V", "web")
     assert [project.shell(name, "ls /data; echo end").split() for name in ("db", "web")] == [["old", "end"], ["end"]]
     assert project.ids("db") == first
+    assert "each would get an empty /data" in project.fails("--scale", "db=2")
 
 
 @pytest.mark.slow

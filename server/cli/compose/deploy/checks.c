@@ -262,6 +262,7 @@ void deploy_check(struct deploy *deploy)
 {
     check_workers(deploy);
     check_data(deploy);
+    kept_volumes_check(deploy);
     copies_check(deploy);
     check_pool(deploy);
     check_ports(deploy);

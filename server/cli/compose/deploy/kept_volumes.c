@@ -6,6 +6,7 @@
 #include "proto/task/image_volumes.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
+#include "server/cli/reply.h"
 
 static const char *planned_paths(const struct plan_service *service)
 {
@@ -25,6 +26,43 @@ void kept_volumes_recall(struct deploy *deploy)
         paths = definition_label(described, KEPT_VOLUMES_LABEL);
         if (paths)
             plan_image_volumes(deploy->plan, service, paths);
+    }
+}
+
+/* Return whether the path is still an anonymous volume, or a VOLUME without another mount. */
+static bool is_unnamed(struct project *project, const struct plan_service *service,
+                       const char *path)
+{
+    const json_t *mount = array_find(value_at(service->model, "volumes"), "target", path);
+
+    if (mount)
+        return text_equals(text_at(mount, "type"), "volume") && !text_at(mount, "source");
+    return !array_find(value_at(service->container, "linuxParameters.tmpfs"), "containerPath",
+                       path) &&
+           array_contains(pool_split(project, planned_paths(service), ','),
+                          pool_pack(project, "s", path));
+}
+
+void kept_volumes_check(struct deploy *deploy)
+{
+    struct project *project = deploy->project;
+
+    foreach_service (service, deploy->plan) {
+        if (!planned_paths(service) || reply_number(service->request, "desiredCount") <= 1)
+            continue;
+        foreach_item (point, value_at(definition_in_use(deploy, service),
+                                      "taskDefinition.containerDefinitions.0.mountPoints")) {
+            const char *volume = text_at(point, "sourceVolume"),
+                       *path = text_at(point, "containerPath");
+
+            if (volume && path && strstr(volume, plan_anonymous_mark(project)) &&
+                is_unnamed(project, service, path))
+                project_error(project, service->name,
+                              "with several replicas, each would get an empty %s in place of the "
+                              "volume %s. Keep one replica, mount a named volume there and copy "
+                              "the data into it, or accept that with `" STATELESS_KEY ": true`",
+                              path, volume);
+        }
     }
 }
 

@@ -96,6 +96,9 @@ json_t *database_info(const json_t *described, const char *type);
 /* Add those that the services had before to the plan. */
 void kept_volumes_recall(struct deploy *deploy);
 
+/* After that, refuse to replace them with empty ones because a service gets several replicas. */
+void kept_volumes_check(struct deploy *deploy);
+
 /* If a task of this definition waits for other ones, change the plan, and return true. */
 bool kept_volumes_discover(struct deploy *deploy, struct plan_service *service,
                            const char *definition);
