@@ -221,6 +221,19 @@ int secret_mounts_remove(void)
 
 /* ---- nested mounts */
 
+/* Another task may replace the new name with a link at any time, so only a descriptor is changed.
+ * Return false if nothing was created, or if it could not be given to `owner`. */
+static bool create_entry(int dir, const char *name, bool is_directory, const struct stat *owner)
+{
+    scope(file_close) int fd = -1;
+
+    if (!is_directory)
+        fd = openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    else if (mkdirat(dir, name, 0700) == 0)
+        fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return fd >= 0 && fchown(fd, owner->st_uid, owner->st_gid) == 0 && fchmod(fd, 0755) == 0;
+}
+
 /* Create `path` below `top`, with the owner of `top`. Gives up at a link or any other obstacle,
  * which the OCI runtime then resolves or reports. */
 static void create_below(const char *top, const char *path, bool is_directory)
@@ -234,11 +247,8 @@ static void create_below(const char *top, const char *path, bool is_directory)
     while (name && !text_equals(name, "..") && dir >= 0 && fstat(dir, &st) == 0) {
         char *next = strtok_r(NULL, "/", &rest);
         int parent = dir;
-        int r = next || is_directory ? mkdirat(dir, name, 0) : mknodat(dir, name, S_IFREG, 0);
 
-        if (r == 0 && fchownat(dir, name, st.st_uid, st.st_gid, 0) == 0 &&
-            fchmodat(dir, name, 0755, 0) < 0)
-            return;
+        (void)create_entry(dir, name, next || is_directory, &st); /* It may exist already. */
         dir = openat(parent, name, flags);
         close(parent);
         name = next;
