@@ -427,6 +427,44 @@ TEST(overrides_fetch_nothing_that_the_caller_may_not_read)
     close_access();
 }
 
+#define FILES_DIGEST "sha256:" HEX32 HEX32
+#define FILES_IMAGE  "registry.example/compose/shop@" FILES_DIGEST
+#define FILES_SECRET "'secrets':[{'name':'file:/x?format:image','value_from':'" FILES_IMAGE "'}]"
+#define FILES_RECORD "'repository_name':'compose/shop','image_digest':'" FILES_DIGEST "'"
+#define FILES_READER(role, members)                                                                \
+    "{'family':'reader'," role "'container_definitions':[{'name':'a','memory':64," members "}]}"
+
+TEST(stored_files_need_the_callers_permission_to_pull_them)
+{
+    static const char *const requests[] = {
+        FILES_READER("", "'image':'" FILES_IMAGE "'"),
+        FILES_READER("", "'image':'registry.example/compose/shop:any@" FILES_DIGEST "'"),
+        FILES_READER("", "'image':'i'," FILES_SECRET),
+        FILES_READER("", "'image':'other@" FILES_DIGEST "'"),
+        FILES_READER("'execution_role_arn':'fetch',", "'image':'i'," FILES_SECRET),
+    };
+    static const char operation[] = "ecs:RegisterTaskDefinition";
+
+    open_access();
+    call_ok_as(&administrator, "ecr:CreateRepository", "{'repository_name':'compose/shop'}");
+    call_ok_as(&administrator, "cais:RecordStoredImage", "{" FILES_RECORD "}");
+    eve_may("{'Effect':'Allow','Action':['ecs:*','iam:PassRole'],'Resource':'*'}");
+    for (size_t i = 0; i < ROWS(requests); i++)
+        refused_as(&eve, operation, requests[i], "ecr:BatchGetImage");
+    refused_as(&eve, "ecs:UpdateExpressGatewayService",
+               "{" EXPRESS_WEB ",'primary_container':{'image':'" FILES_IMAGE "'}}",
+               "ecr:BatchGetImage");
+
+    /* Built images have tags, and need no permission. */
+    call_ok_as(&eve, operation, FILES_READER("", "'image':'registry.example/compose/shop:built'"));
+    call_ok_as(&administrator, "cais:RecordStoredImage", "{" FILES_RECORD ",'image_tag':'built'}");
+    call_ok_as(&eve, operation, requests[0]);
+
+    eve_may("{'Effect':'Allow','Action':['ecs:*','ecr:BatchGetImage'],'Resource':'*'}");
+    call_ok_as(&eve, operation, requests[2]);
+    close_access();
+}
+
 static const char *const log_denials[] = {"prod", "dev"};
 
 TEST(an_execution_role_writes_logs_under_the_tags_of_the_group, .rows = ROWS(log_denials))

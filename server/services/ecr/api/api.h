@@ -7,6 +7,7 @@
 #include "server/api/operation.h"
 
 extern const struct api_definition ecr_api;
+extern const struct hooks ecr_hooks;
 
 /* Request validation rules (kit/rules.h). */
 extern const struct field_rule repository_rules[];
