@@ -21,6 +21,7 @@ struct tar_source {
     bool omits_times;  /* Equal trees then give equal bytes. */
     bool compresses;   /* With gzip. */
     uid_t id_max;      /* Higher owners and groups become root. 0: no limit. */
+    int own_fds;       /* /proc/self/fd, opened before a chroot(). 0: that path is used. */
     /* Called before each entry is read. NULL adds all. TAR_STOP is an error. */
     enum tar_choice (*choose)(void *context, const char *path, const struct stat *status);
     /* Receives the archive in blocks of a fixed size, except the last. Returns 0 or -errno. */
@@ -41,6 +42,7 @@ char *tar_top_name(const char *path);
 struct tar_target {
     int fd;
     const char *destination;
+    const char *top_name; /* Entries and hard links must stay below this name. NULL: any name. */
     bool needs_directory;
     bool keeps_owners; /* Otherwise new entries belong to this process's user. */
 };

@@ -82,15 +82,33 @@ static char *write_header(struct archive *archive, const struct tar_source *sour
     return r < ARCHIVE_WARN ? writer_problem(archive) : NULL;
 }
 
-/* A file that grows meanwhile is cut at the size in its header. O_NONBLOCK is for one that has been
- * replaced by a pipe. */
-static char *write_content(struct archive *archive, const FTSENT *file)
+/* The name may lead to a device by now, so the file is identified before it is really opened. */
+static char *open_content(const struct tar_source *source, const FTSENT *file, int *out)
 {
-    scope(file_close) int fd = open(file->fts_accpath, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    scope(file_close) int handle = open(file->fts_accpath, O_PATH | O_CLOEXEC);
+    scope(text_free) char *checked = NULL;
+    struct stat status;
+
+    if (handle < 0 || fstat(handle, &status) < 0)
+        return read_problem(file, errno);
+    if (!S_ISREG(status.st_mode) || status.st_dev != file->fts_statp->st_dev ||
+        status.st_ino != file->fts_statp->st_ino)
+        return mem_format("%s was replaced while it was read", file->fts_path);
+    checked = mem_format("%s%d", source->own_fds ? "" : "/proc/self/fd/", handle);
+    *out = openat(source->own_fds, checked, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    return *out < 0 ? read_problem(file, errno) : NULL;
+}
+
+/* A file that grows meanwhile is cut at the size in its header. */
+static char *write_content(struct archive *archive, const struct tar_source *source,
+                           const FTSENT *file)
+{
+    scope(file_close) int fd = -1;
+    char *problem = open_content(source, file, &fd);
     char block[TAR_BLOCK_BYTES];
 
-    if (fd < 0)
-        return read_problem(file, errno);
+    if (problem)
+        return problem;
     for (off_t left = file->fts_statp->st_size; left > 0;) {
         const ssize_t len = read(fd, block, sizeof block);
 
@@ -126,7 +144,7 @@ static char *write_entry(struct archive *archive, const struct tar_source *sourc
     if (choice == TAR_OMIT)
         return NULL;
     problem = write_header(archive, source, file);
-    return problem || file->fts_info != FTS_F ? problem : write_content(archive, file);
+    return problem || file->fts_info != FTS_F ? problem : write_content(archive, source, file);
 }
 
 static int compare_entries(const FTSENT **a, const FTSENT **b)

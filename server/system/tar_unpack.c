@@ -83,24 +83,43 @@ static char *extract_content(struct extraction *extraction, struct archive_entry
                : NULL;
 }
 
+static bool is_requested(const struct tar_target *target, const char *stored)
+{
+    return !target->top_name || (text_starts_with(stored, target->top_name) &&
+                                 strchrnul(stored, '/') == stored + strlen(target->top_name));
+}
+
+/* The caller frees the result. */
+static char *local_name(const struct extraction *extraction, const char *stored)
+{
+    return stored && extraction->new_top
+               ? mem_format("%s%s", extraction->new_top, strchrnul(stored, '/'))
+               : mem_string(stored);
+}
+
 static char *extract_one(struct extraction *extraction, struct archive_entry *entry)
 {
     const char *stored = archive_entry_pathname(entry) ? archive_entry_pathname(entry) : "";
     const mode_t type = archive_entry_filetype(entry);
-    scope(text_free) char *name =
-        extraction->new_top ? mem_format("%s%s", extraction->new_top, strchrnul(stored, '/'))
-                            : mem_string(stored);
+    const char *linked = archive_entry_hardlink(entry);
+    scope(text_free) char *name = local_name(extraction, stored);
+    scope(text_free) char *linked_name = local_name(extraction, linked);
     struct stat old;
 
+    if (!is_requested(extraction->target, stored) ||
+        (linked && !is_requested(extraction->target, linked)))
+        return mem_format("the archive names a file outside %s", extraction->target->top_name);
     if (text_ends_with(name, "/"))
         name[strlen(name) - 1] = '\0';
     if (text_equals(name, ".")) /* The destination keeps its owner and mode. */
         return NULL;
-    if (!S_ISREG(type) && !S_ISDIR(type) && !S_ISLNK(type) && !archive_entry_hardlink(entry))
+    if (!S_ISREG(type) && !S_ISDIR(type) && !S_ISLNK(type) && !linked)
         return mem_format("%s must be a file, a directory or a link", name);
     if (lstat(name, &old) == 0 && S_ISDIR(old.st_mode) != S_ISDIR(type))
         return mem_format("%s exists, and is %sa directory", name, S_ISDIR(type) ? "not " : "");
     archive_entry_copy_pathname(entry, name);
+    if (linked_name)
+        archive_entry_copy_hardlink(entry, linked_name);
     if (!extraction->target->keeps_owners)
         archive_entry_set_perm(entry, archive_entry_perm(entry) & ~(mode_t)(S_ISUID | S_ISGID));
     return extract_content(extraction, entry, name);

@@ -1,4 +1,6 @@
 /* The rules of `docker cp`, through an archive in a file. */
+#include <archive.h>
+#include <archive_entry.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 
@@ -142,5 +144,77 @@ TEST(no_entry_is_written_outside_the_destination, .rows = ROWS(outside_names))
     ck_assert_int_eq(symlink("..", "there/up"), 0);
     problem = unpacked(packed("file", outside_names[_i], false), "there");
     ck_assert_ptr_nonnull(problem);
+    expect_text("old", "old");
+}
+
+static enum tar_choice replace_by_link(void *target, const char *path, const struct stat *status)
+{
+    (void)status;
+    ck_assert(rename(path, "moved") == 0 && symlink(target, path) == 0);
+    return TAR_ADD;
+}
+
+static int discard_block(void *context, struct bytes block)
+{
+    (void)context, (void)block;
+    return 0;
+}
+
+static char *const replacements[] = {"/dev/zero", "old"};
+
+TEST(a_file_that_is_replaced_meanwhile_is_not_read, .rows = ROWS(replacements))
+{
+    scope(text_free) char *problem = tar_pack(&(struct tar_source){.path = "file",
+                                                                   .name = "file",
+                                                                   .choose = replace_by_link,
+                                                                   .write = discard_block,
+                                                                   .context = replacements[_i]});
+
+    ck_assert_pstr_eq(problem, "file was replaced while it was read");
+}
+
+static void add_empty(struct archive *archive, const char *name, mode_t mode, const char *linked)
+{
+    struct archive_entry *entry = archive_entry_new();
+
+    archive_entry_set_pathname(entry, name);
+    archive_entry_set_mode(entry, mode);
+    archive_entry_set_size(entry, 0);
+    if (linked)
+        archive_entry_set_hardlink(entry, linked);
+    ck_assert_int_eq(archive_write_header(archive, entry), ARCHIVE_OK);
+    archive_entry_free(entry);
+}
+
+/* An entry that follows top/ and top/a. */
+static const struct {
+    const char *name, *linked, *destination;
+    const char *result; /* NULL: it is refused. */
+} downloads[] = {
+    {"old", NULL, ".", NULL},
+    {"topmost", NULL, ".", NULL},
+    {"top/b", "old", ".", NULL},
+    {"top/b", "old", "missing", NULL},
+    {"top/b", "top/a", "missing", "missing/b"},
+};
+
+TEST(a_download_stays_below_the_requested_name, .rows = ROWS(downloads))
+{
+    scope(file_close) int fd = memfd_create("archive", 0);
+    scope(text_free) char *problem = NULL;
+    struct archive *archive = archive_write_new();
+
+    archive_write_set_format_gnutar(archive);
+    archive_write_open_fd(archive, fd);
+    add_empty(archive, "top", S_IFDIR | 0755, NULL);
+    add_empty(archive, "top/a", S_IFREG | 0644, NULL);
+    add_empty(archive, downloads[_i].name, S_IFREG | 0644, downloads[_i].linked);
+    archive_write_free(archive);
+    lseek(fd, 0, SEEK_SET);
+    problem = tar_unpack(&(struct tar_target){
+        .fd = fd, .destination = downloads[_i].destination, .top_name = "top"});
+    ck_assert_pstr_eq(problem,
+                      downloads[_i].result ? NULL : "the archive names a file outside top");
+    ck_assert(!downloads[_i].result || access(downloads[_i].result, F_OK) == 0);
     expect_text("old", "old");
 }

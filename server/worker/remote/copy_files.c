@@ -16,6 +16,8 @@
 #include "server/worker/volumes/file_systems.h"
 #include "storage/files/file.h"
 
+enum { OWN_FDS = STDERR_FILENO + 1 }; /* /proc/self/fd, which the container's /proc lacks. */
+
 /* Open /proc/PID of the container's main process, or return -1. */
 static int open_main_process(const char *name)
 {
@@ -41,13 +43,14 @@ static int open_main_process(const char *name)
     return fd;
 }
 
-/* Become the container's root, with only its files and the standard streams in reach. The process
- * stays outside its PID namespace, so the container cannot see it. */
+/* Become the container's root, with only its files, the standard streams and OWN_FDS in reach. The
+ * process stays outside its PID namespace, so the container cannot see it. */
 static const char *confine_to(const Supervise__Container *container)
 {
     const int process = open_main_process(container->name);
     const int root = openat(process, "root", O_PATH | O_DIRECTORY | O_CLOEXEC);
     const int users = openat(process, "ns/user", O_RDONLY | O_CLOEXEC);
+    const int own_fds = open("/proc/self/fd", O_PATH | O_DIRECTORY | O_CLOEXEC);
     int r;
 
     if (root < 0 || users < 0)
@@ -58,7 +61,9 @@ static const char *confine_to(const Supervise__Container *container)
         r = -errno;
     else
         r = prctl(PR_SET_DUMPABLE, 0) < 0 ? -errno : image_layer_confine(".");
-    closefrom(STDERR_FILENO + 1);
+    if (r >= 0 && dup2(own_fds, OWN_FDS) < 0)
+        r = -errno;
+    closefrom(OWN_FDS + 1);
     return r < 0 ? mem_format("cannot enter the container: %s", strerror(-r)) : NULL;
 }
 
@@ -87,6 +92,7 @@ const char *copy_files_run(const Supervise__Container *container, char *const *a
         return tar_pack(&(struct tar_source){.path = args[1],
                                              .name = tar_top_name(args[1]),
                                              .follows_link = text_in_list("follow", options),
+                                             .own_fds = OWN_FDS,
                                              .write = write_standard_output});
     return tar_unpack(&(struct tar_target){.fd = STDIN_FILENO,
                                            .destination = args[1],

@@ -56,12 +56,14 @@ static char *send_files(struct transfer *transfer)
 /* The thread gets a working directory of its own, for tar_unpack(). */
 static char *receive_files(const struct transfer *transfer)
 {
+    scope(text_free) char *name = tar_top_name(transfer->remote_path);
     char *problem;
 
     if (unshare(CLONE_FS) < 0)
         return mem_format("unshare: %s", strerror(errno));
     problem = tar_unpack(&(struct tar_target){.fd = transfer->fd,
                                               .destination = transfer->local_path,
+                                              .top_name = name,
                                               .keeps_owners = transfer->keeps_owners});
     for (char rest[512]; !problem && read(transfer->fd, rest, sizeof rest) > 0;)
         continue;
