@@ -115,4 +115,16 @@ TEST(a_link_leads_to_no_file_of_this_machine)
     free(problem);
 }
 
+TEST(a_huge_file_is_not_searched)
+{
+    struct oci_user user = {0};
+    char path[64], *problem;
+
+    snprintf(path, sizeof path, "%s/etc/passwd", root);
+    ck_assert_int_eq(truncate(path, 1 << 30), 0);
+    problem = oci_user_find(root, "www", &user);
+    ck_assert_ptr_nonnull(problem);
+    free(problem);
+}
+
 SUITE(.set_up = set_up, .tear_down = tear_down);

@@ -16,18 +16,25 @@
 #include "server/worker/supervisor/root.h"
 #include "storage/files/file.h"
 
-/* Open a regular file in the image. Uses O_NONBLOCK because opening a FIFO would block. */
+enum { USER_FILE_MAX_BYTES = 4 << 20 };
+
+/* Return a copy in memory of a regular file of limited size, or NULL. A running container can make
+ * the name lead to a device, or make the file grow. The files of /proc have size 0. */
 static FILE *open_in(const char *root, const char *name)
 {
-    scope(file_close) int fd = root_open(root, name, O_RDONLY | O_NONBLOCK);
+    scope(file_close) int handle = root_open(root, name, O_PATH);
+    scope(text_free) char *checked = mem_format("/proc/self/fd/%d", handle);
+    scope(buffer_fini) struct buffer text = {0};
     struct stat st;
     FILE *file;
 
-    if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode))
+    if (handle < 0 || fstat(handle, &st) < 0 || !S_ISREG(st.st_mode) || st.st_size == 0 ||
+        file_read(checked, USER_FILE_MAX_BYTES, &text) < 0 || text.len == 0)
         return NULL;
-    file = fdopen(fd, "re");
-    if (file)
-        fd = -1;
+    file = fmemopen(NULL, text.len + 1, "w+");
+    mem_must_have(file);
+    fwrite(text.base, 1, text.len, file);
+    rewind(file);
     return file;
 }
 
