@@ -419,6 +419,16 @@ TEST(each_container_has_gpus_of_its_own)
     ck_assert_ptr_nonnull(strstr(problem, "container a requires a GPU, and this worker has none"));
 }
 
+TEST(a_host_name_from_a_label_has_one_line)
+{
+    assignment->is_sole = true;
+    build_spec("{'family':'x','containerDefinitions':["
+               "{'name':'a','command':['true'],'dockerLabels':{'cais.hostname':'web'}},"
+               "{'name':'b','command':['true'],'dockerLabels':{'cais.hostname':'web\\nmore'}}]}");
+    ck_assert_pstr_eq(spec->containers[0]->definition->hostname, "web");
+    ck_assert_pstr_eq(spec->containers[1]->definition->hostname, NULL);
+}
+
 TEST(an_image_is_what_its_deployment_has)
 {
     State__ImageDigest a = STATE__IMAGE_DIGEST__INIT, b = a, *known[] = {&a, &b};

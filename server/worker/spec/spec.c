@@ -322,6 +322,14 @@ static char *user_find(const char *text, Supervise__User **out)
     return NULL;
 }
 
+/* Labels may have any text, but a name with a line break would add lines to /etc/hosts. */
+static char *sole_hostname(const Ecs__ContainerDefinition *definition)
+{
+    const char *name = docker_label(definition, SOLE_HOSTNAME_LABEL);
+
+    return name && !strpbrk(name, "\r\n") ? mem_string(name) : NULL;
+}
+
 static char *set_container(const struct spec_source *spec_source, Supervise__Container *out,
                            const Ecs__ContainerDefinition *definition)
 {
@@ -346,7 +354,7 @@ static char *set_container(const struct spec_source *spec_source, Supervise__Con
     spec_health(out, definition);
     out->definition = merge(definition, override);
     if (spec_source->assignment->is_sole && !definition->hostname)
-        out->definition->hostname = mem_string(docker_label(definition, SOLE_HOSTNAME_LABEL));
+        out->definition->hostname = sole_hostname(definition);
     out->terminal = definition->pseudo_terminal;
     out->interactive = definition->interactive;
     set_limits(spec_source, out, definition);
