@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "proto/task/attributes.h"
+#include "proto/task/channel.h"
 #include "server/manager/planning/task_needs.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/spec/spec.h"
@@ -53,6 +54,7 @@ static bool is_placed(Ecs__RegisterTaskDefinitionRequest *spec)
     State__Worker worker = STATE__WORKER__INIT;
     scope(query_free) struct query *query = NULL;
     struct query_subject subject = {0};
+    struct query_attribute *all;
     struct task_needs needs;
     char *problem = NULL;
     bool matches;
@@ -62,6 +64,9 @@ static bool is_placed(Ecs__RegisterTaskDefinitionRequest *spec)
     worker.n_attributes = options.attribute_count;
     subject.attributes = attributes_with(&worker, &(struct query_attribute){"cais.runtime", "runc"},
                                          &subject.attribute_count);
+    all = mem_resize((void *)subject.attributes, subject.attribute_count + 1, sizeof *all);
+    all[subject.attribute_count++] = (struct query_attribute){CHANNEL_ATTRIBUTE, ""};
+    subject.attributes = all;
     task_needs_init(&needs, &definition, &(struct task_rules){0});
     ck_assert_msg(!needs.platform || query_parse(needs.platform, &query, &problem) == 0, "%s",
                   problem);

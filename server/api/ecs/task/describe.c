@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "proto/arn/arn.h"
+#include "proto/task/docker_labels.h"
 #include "proto/task/provider.h"
 #include "proto/task/task_network.h"
 #include "proto/task/task_state.h"
@@ -151,7 +152,8 @@ static bool is_on_host(const struct sources *from, const State__Binding *binding
         return true;
     return interface && from->worker &&
            (text_equals(interface->public_address, from->worker->address) ||
-            (text_equals(binding->address, from->worker->address) &&
+            (definition_has_label(from->definition->spec, HOST_PORTS_LABEL) &&
+             text_equals(binding->address, from->worker->address) &&
              !text_equals(binding->address, interface->address)));
 }
 
