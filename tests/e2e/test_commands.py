@@ -16,6 +16,7 @@ NOT_RUN |= {"lab explore"}  # See test_lab_explore.py.
 NOT_RUN |= {"doctor"}  # It finds risks in any lab. See test_doctor.py.
 NOT_RUN |= {"machines reboot", "machines replace"}  # See test_reboots.py.
 NOT_RUN |= {f"compose {command}" for command in ("up", "ps", "logs")}  # See test_compose_applications.py.
+NOT_RUN |= {f"compose {command}" for command in "run exec restart stop start cp pull build".split()}  # See test_compose_*.py.
 LINES = {"logs", "events", "audit"}  # They print one object per line.
 
 # Each command with its arguments, in an order in which all succeed. Add a line for each new command.

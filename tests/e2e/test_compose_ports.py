@@ -29,7 +29,8 @@ def project(lab, tmp_path_factory):
     made = compose.Project(lab, tmp_path_factory.mktemp("projects") / "p", IMAGE=image)
     ports = made.ports = {name: made.variables["PORT"] + index for index, name in enumerate(("bad", "good", "web", "echo", "added"))}
     made.write({"bad": http(500, port=ports["bad"]), "good": http(200, port=ports["good"]), "web": http(200, port=ports["web"], app_protocol="http"),
-                "echo": {**server("cat", port=ports["echo"]), "volumes": ["data:/data/"]}}, volumes={"data": None})
+                "echo": {**server("cat", port=ports["echo"]), "volumes": ["data:/data/"]},
+                "pair": {"image": "$IMAGE", "init": True, "command": "sleep 9999", "deploy": {"replicas": 2}}}, volumes={"data": None})
     made.output, made.progress = made.start("up").communicate()
     return made
 
@@ -50,7 +51,7 @@ def test_up_reports_how_errors_are_counted(project):
 
 
 def test_up_names_the_volumes_of_images_that_are_not_kept(project):
-    assert "good loses the data in /data, a VOLUME of its image" in project.output and "echo loses the data" not in project.output
+    assert "pair loses the data in /data, a VOLUME of its image" in project.output and project.output.count("loses the data") == 1
 
 
 def test_connections_to_a_former_task_are_closed(project):

@@ -21,7 +21,7 @@ static const char *repository_of(struct project *project, const char *image)
         return NULL;
     slash = strchr(image, '/');
     first = pool_format(project, "%.*s", slash ? (int)(slash - image) : 0, image);
-    has_host = strpbrk(first, ".:") || text_equals(first, "localhost");
+    has_host = slash && (strpbrk(first, ".:") || text_equals(first, "localhost"));
     if (has_host)
         image = slash + 1;
     first = has_host ? docker_registry_host(project, first) : DOCKER_HUB;
