@@ -288,12 +288,12 @@ static int update_service(struct apply *a, const struct task_pair *pair,
 }
 
 /* Count a restart in place like the replacement of a failed task, so that the circuit breaker and
- * the service's condition see a program that keeps crashing. */
+ * the service's condition see a program that keeps crashing. The time since the last one does not
+ * show a successful start, because it includes the supervisor's growing delay. */
 static int handle_restart(struct apply *a, const struct task_pair *pair,
                           const Command__TaskReport *report)
 {
     const State__TaskStatus *status = pair->status;
-    const uint64_t since_ms = status->restarted_ms ? status->restarted_ms : status->started_ms;
     int r;
 
     if (status->restarted_ms && a->now_ms < status->restarted_ms + RESTART_BURST_MS)
@@ -302,8 +302,7 @@ static int handle_restart(struct apply *a, const struct task_pair *pair,
     if (r == 0)
         r = service_leave_steady_state(a, pair->task->service_seq);
     if (r == 0)
-        r = deployment_failure(
-            a, pair->task, a->now_ms < since_ms + START_SUCCESS_MS ? FAILURE_SOON : FAILURE_LATE);
+        r = deployment_failure(a, pair->task, FAILURE_SOON);
     return err_up(r);
 }
 
