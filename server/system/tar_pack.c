@@ -15,7 +15,7 @@ enum { TAR_BLOCK_BYTES = 1 << 16 };
 static la_ssize_t on_block(struct archive *archive, void *context, const void *base, size_t len)
 {
     const struct tar_source *source = context;
-    int r = source->write(source->context, (struct bytes){base, len});
+    int r = source->write ? source->write(source->context, (struct bytes){base, len}) : -ECANCELED;
 
     if (r < 0)
         archive_set_error(archive, -r, "%s", strerror(-r));
@@ -157,20 +157,21 @@ char *tar_pack(const struct tar_source *source)
     FTS *tree = fts_open((char *[]){(char *)source->path, NULL},
                          FTS_PHYSICAL | FTS_NOCHDIR | (source->follows_link ? FTS_COMFOLLOW : 0),
                          compare_entries);
+    struct tar_source output = *source;
     struct archive *archive;
     char *problem = NULL;
 
     if (!tree)
         return mem_format("cannot read %s: %s", source->path, strerror(errno));
-    archive = open_writer(source);
+    archive = open_writer(&output);
     for (FTSENT *file; !problem && (file = fts_read(tree));)
         problem = write_entry(archive, source, tree, file);
     if (!problem && errno != 0)
         problem = mem_format("cannot read all of %s: %s", source->path, strerror(errno));
     if (!problem && archive_write_close(archive) != ARCHIVE_OK)
         problem = writer_problem(archive);
-    if (problem)
-        archive_write_fail(archive); /* Otherwise the archive would be padded, and seem whole. */
+    /* A padded archive would seem whole. archive_write_fail() prevents that too, but leaks. */
+    output.write = NULL;
     archive_write_free(archive);
     fts_close(tree);
     return problem;

@@ -52,21 +52,21 @@ static bool is_placed(Ecs__RegisterTaskDefinitionRequest *spec)
 {
     State__TaskDefinition definition = STATE__TASK_DEFINITION__INIT;
     State__Worker worker = STATE__WORKER__INIT;
+    Ecs__Attribute channel = ECS__ATTRIBUTE__INIT, *of_containers[] = {&channel};
     scope(query_free) struct query *query = NULL;
     struct query_subject subject = {0};
-    struct query_attribute *all;
     struct task_needs needs;
     char *problem = NULL;
     bool matches;
 
     definition.spec = spec;
+    channel.name = CHANNEL_ATTRIBUTE;
+    worker.put_attributes = of_containers;
+    worker.n_put_attributes = 1;
     worker.attributes = options.attributes;
     worker.n_attributes = options.attribute_count;
     subject.attributes = attributes_with(&worker, &(struct query_attribute){"cais.runtime", "runc"},
                                          &subject.attribute_count);
-    all = mem_resize((void *)subject.attributes, subject.attribute_count + 1, sizeof *all);
-    all[subject.attribute_count++] = (struct query_attribute){CHANNEL_ATTRIBUTE, ""};
-    subject.attributes = all;
     task_needs_init(&needs, &definition, &(struct task_rules){0});
     ck_assert_msg(!needs.platform || query_parse(needs.platform, &query, &problem) == 0, "%s",
                   problem);
