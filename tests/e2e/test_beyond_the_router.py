@@ -198,6 +198,7 @@ def test_a_machine_reaches_a_task_from_its_own_address(world):
         socket.create_connection((address_of(world.pooled), 80), harness.HANG_S, (world.a.address, 0)).close()
 
 
+@pytest.mark.slow
 def test_flushed_rules_come_back(world):
     def tables(machine):
         return sorted(machine.run("nft", "list", "tables").stdout.splitlines())
@@ -211,6 +212,7 @@ def test_flushed_rules_come_back(world):
     assert world.site.fetch(world.c, world.d.address, PUBLISHED, timeout=0.5) is None
 
 
+@pytest.mark.slow
 def test_a_node_that_reboots_without_managers_serves_behind_its_security_groups(world):
     node = world.site.machine("e")
     at = (node.address, 8000)

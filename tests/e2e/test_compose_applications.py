@@ -15,7 +15,7 @@ import harness
 from harness import wait_until
 
 LAB = ("--workers", "3", "--runtime", "runc")
-pytestmark = pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))]
 DEBIAN = f"oci:{databases.IMAGE}:latest"
 NGINX_CONF = "daemon off; master_process off; user root root; pid /tmp/pid; events {} http { access_log off; include conf.d/*; }"
 

@@ -8,6 +8,8 @@ import pytest
 import advice
 from harness import FLAPPING, HANG_S, wait_until, worker_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def damping(lab):

@@ -292,6 +292,7 @@ def test_addresses_spread_and_are_released(cluster):
         node.file(f"/run/cais-addresses/{SECOND}").exists() for node in cluster.nodes))
 
 
+@pytest.mark.slow
 def test_planned_moves_fail_no_request(cluster, report):
     a = cluster.nodes[0]
     cluster.give(a)

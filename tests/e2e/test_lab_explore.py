@@ -14,6 +14,8 @@ from harness import CAIS, HANG_S, processes_naming, wait_until, without_deadline
 sys.path.append(str(pathlib.Path(__file__).parents[1] / "defects"))
 import suite  # noqa: E402
 
+pytestmark = pytest.mark.slow
+
 SMALL = "managers 1; zones 1; workers 1\n"
 
 
@@ -26,7 +28,6 @@ def scenario(directory, text):
     return directory / "a.lab"
 
 
-@pytest.mark.slow
 def test_a_lost_write_is_found_and_written_as_a_scenario_that_fails(tmp_path):
     (tmp_path / "a-found-1.lab").write_text("an earlier finding")
     done = cais_lab("explore", scenario(tmp_path, "store db forgets\nexpect db kept its writes"), "--only=kill", "--json")

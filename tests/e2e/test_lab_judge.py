@@ -9,6 +9,8 @@ import pytest
 
 from harness import CAIS, HANG_S, processes_naming, wait_until, without_deadlines
 
+pytestmark = pytest.mark.slow
+
 LAB = ("--managers", "1", "--workers", "1", "--runtime", "hollow")
 
 needs_haproxy = pytest.mark.skipif(not shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin"), reason="needs HAProxy")

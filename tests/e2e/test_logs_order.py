@@ -83,6 +83,7 @@ def test_the_console_gets_the_same_times(lab, written):
         (datetime.datetime.fromisoformat(one["time"]).timestamp(), one["line"] + "\n") for one in map(json.loads, logs(lab, "--both", "--json", task))]
 
 
+@pytest.mark.slow
 def test_following_covers_more_new_tasks_than_a_worker_has_sessions(lab, written):
     ecs, seen = lab.client(), set()
     ecs.register_task_definition(family="late", containerDefinitions=[{
@@ -98,6 +99,7 @@ def test_following_covers_more_new_tasks_than_a_worker_has_sessions(lab, written
     assert seen == {f"late {task.id[-8:]} | here\n" for task in lab.tasks(service="late")}
 
 
+@pytest.mark.slow
 def test_a_dead_worker_does_not_hold_back_the_other_tasks_for_a_minute(lab, written):
     def requests():
         return sum("ask.began" in line and "worker=w2" in line for line in (lab.directory / "m1/log").read_text().splitlines())

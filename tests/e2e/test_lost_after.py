@@ -2,7 +2,11 @@
 import json
 import time
 
+import pytest
+
 from harness import SAMPLE, wait_until, worker_of
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_patient_service_waits_for_its_worker(lab):

@@ -8,7 +8,7 @@ from container_images import Registry, digest_of, layer, make_image, missing
 import harness
 from harness import wait_until
 
-pytestmark = pytest.mark.skipif(bool(harness.no_containers() or missing()), reason=str(harness.no_containers() or missing()))
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(bool(harness.no_containers() or missing()), reason=str(harness.no_containers() or missing()))]
 
 BUDGET_MB = 16
 TOGETHER = [{"type": "binpack", "field": "memory"}]

@@ -14,7 +14,7 @@ from harness import wait_until
 from test_console import browse  # noqa: F401
 from test_rds import ENCRYPTS, PASSWORD, Application, Site, refused
 
-pytestmark = pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))]
 
 LAB = ("--workers", "6", "--runtime", "runc")
 
@@ -76,7 +76,6 @@ def test_operators_see_the_primary_the_lag_and_that_a_failure_is_survived(site):
     assert [f'worker="{worker}"' in series for series in page if series.startswith("cais_db_member_state") and '"primary"' in series] == [True]
 
 
-@pytest.mark.slow
 def test_the_doctor_names_the_instance_and_not_the_volumes_of_its_members(site):
     wait_protected(site, "ha")
     findings = json.loads(site.lab.run_cais("doctor", "--dir", site.lab.directory, "--json").stdout)["findings"]
@@ -84,20 +83,17 @@ def test_the_doctor_names_the_instance_and_not_the_volumes_of_its_members(site):
         "it has no automated backups"] * (site.describe("ha")["BackupRetentionPeriod"] == 0)
 
 
-@pytest.mark.slow
 @test_console.pytestmark
 def test_the_console_lists_the_members(site, browse):  # noqa: F811
     wait_protected(site, "ha")
     browse("replicas", site.lab.endpoint, service=site.service("ha"), primary=primary(site, "ha"))
 
 
-@pytest.mark.slow
 def test_an_experiment_forces_a_switchover(site, application):
     wait_protected(site, "ha")
     test_rds.test_an_experiment_forces_a_failover(site, application)
 
 
-@pytest.mark.slow
 def test_a_drain_moves_the_primary(site, application):
     wait_protected(site, "ha")
     worker = primary(site, "ha")
@@ -108,7 +104,6 @@ def test_a_drain_moves_the_primary(site, application):
     assert not application.lost_in("ha")
 
 
-@pytest.mark.slow
 def test_a_member_whose_machine_is_removed_is_copied_again(site, application):
     wait_protected(site, "ha")
     # The application runs in the third zone.
@@ -122,7 +117,6 @@ def test_a_member_whose_machine_is_removed_is_copied_again(site, application):
     assert not application.lost_in("ha")
 
 
-@pytest.mark.slow
 def test_a_final_snapshot_has_every_commit_and_is_restored_with_members(site, application):
     wait_protected(site, "ha")
     site.rds.delete_db_instance(DBInstanceIdentifier="ha", FinalDBSnapshotIdentifier="final")
@@ -134,7 +128,6 @@ def test_a_final_snapshot_has_every_commit_and_is_restored_with_members(site, ap
     site.rds.delete_db_instance(DBInstanceIdentifier="again", SkipFinalSnapshot=True)
 
 
-@pytest.mark.slow
 def test_turning_multi_az_on_keeps_the_data(site):
     site.create("pg", Engine="postgres", MasterUserPassword=PASSWORD, DBParameterGroupName="pg")
     site.wait("pg")
@@ -145,7 +138,6 @@ def test_turning_multi_az_on_keeps_the_data(site):
     wait_until("the old volume is deleted", lambda: not list(site.lab.directory.glob(f"w*/volumes/{site.service('pg')}")))
 
 
-@pytest.mark.slow
 def test_a_password_and_parameters_reach_every_member(site):
     with refused("manages its own replication"):
         site.set_parameter("pg", "synchronous_commit", "off", "immediate")
@@ -157,7 +149,6 @@ def test_a_password_and_parameters_reach_every_member(site):
         site.sql("pg", "select 1")
 
 
-@pytest.mark.slow
 def test_a_member_whose_disk_is_replaced_is_copied_again(site):
     wait_protected(site, "pg")
     number, (worker, _, _) = next(each for each in members(site, "pg").items() if each[1][2] == "standby")
@@ -170,7 +161,6 @@ def test_a_member_whose_disk_is_replaced_is_copied_again(site):
     assert site.sql("pg", "select * from kept", "another password") == [7]
 
 
-@pytest.mark.slow
 def test_deletion_leaves_no_part(site):
     site.rds.delete_db_snapshot(DBSnapshotIdentifier="final")
     site.rds.delete_db_instance(DBInstanceIdentifier="pg", SkipFinalSnapshot=True)

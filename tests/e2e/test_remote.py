@@ -405,6 +405,7 @@ def rights_in_the_manual():
     return rows
 
 
+@pytest.mark.slow
 def test_the_rights_in_the_manual_suffice(lab, laptop, admin, tasks, tmp_path):
     """It removes a worker, so it is the last test in this lab. A pair is a command that fails after it was authorized, and why."""
     token, key = admin.json("token", "create", "worker")["description"]["id"], admin.json("keys", "create", "spare")["key"]["id"]

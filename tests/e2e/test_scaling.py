@@ -1,4 +1,6 @@
 """A service scales out while its tasks are busy and back in when they are idle, though the leader dies."""
+import pytest
+
 import datetime
 import time
 from zoneinfo import ZoneInfo
@@ -41,6 +43,7 @@ def test_a_service_is_scaled_by_the_clock_though_the_leader_dies(lab):
     wait_until("its name is free", lambda: lab.service()["status"] == "INACTIVE")
 
 
+@pytest.mark.slow
 def test_a_service_follows_its_load_though_the_leader_dies(lab):
     ecs, scaling = lab.client(), lab.client(service="application-autoscaling")
     ecs.create_cluster()

@@ -2,9 +2,13 @@
 import re
 import urllib.request
 
+import pytest
+
 import harness
 from harness import wait_until
 from traffic import Traffic
+
+pytestmark = pytest.mark.slow
 
 LAB = ("--workers", "3")
 PROGRAM = ("/usr/bin/python3", "-B", harness.ROOT / "tests" / "e2e" / "visited.py")

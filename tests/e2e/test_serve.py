@@ -71,6 +71,7 @@ MISTAKES = {
 }
 
 
+@pytest.mark.slow
 def test_a_first_deployment_that_fails_is_explained_and_removed(lab, hello):
     def serve(port, name):
         return lab.cais("serve", name, "--port", port, "--", *MISTAKES[name][0], check=False, timeout=3 * harness.HANG_S)
@@ -84,23 +85,27 @@ def test_a_first_deployment_that_fails_is_explained_and_removed(lab, hello):
     assert "flask_nope" in lab.run_cais("logs", "crash", "--dir", lab.directory).stdout
 
 
+@pytest.mark.slow
 def test_a_new_version_that_fails_leaves_the_service_as_it_was(lab, hello):
     done = lab.cais("serve", "hello", "--health", "/new", "--", "false", check=False)
     assert done.returncode == 1 and "previous version keeps running" in done.stderr and "if you edited its files" in done.stderr
     assert health_path(lab) == "/" and harness.fetch((hello.host, 8080))
 
 
+@pytest.mark.slow
 def test_a_terminal_gets_the_line_that_the_pages_show(lab, hello):
     output = guide.on_terminal(harness.CAIS, "lab", "open", "hello", "--count", 3, "--dir", lab.directory)
     guide.assert_shown("cais lab serve hello", output, varying=r"127\.[\d.]+")
 
 
+@pytest.mark.slow
 def test_options_act_on_a_service_that_exists(lab, hello):
     assert json.loads(lab.cais("open", "hello", "--count", 2, "--health", "/up", "--json").stdout)["count"] == 2
     lab.cais("serve", "hello", "--no-wait", "--", *PROGRAM)
     assert health_path(lab) == "/up"
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(why_not() is not None, reason=str(why_not()))
 def test_an_image_that_listens_elsewhere_gets_advice(fresh_lab, tmp_path):
     fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", "runc")

@@ -83,6 +83,7 @@ def test_only_its_own_alarms_degrade_a_service_and_not_those_that_scale(lab, sea
     scaling.deregister_scalable_target(**target)
 
 
+@pytest.mark.slow
 def test_scale_restart_and_rollback_end_when_the_tasks_are_healthy(lab, tmp_path):
     def tasks():
         return {task["id"]: task["taskDefinition"] for task in shown(lab, "cart")["tasks"] if task["desiredStatus"] == "RUNNING"}
@@ -103,6 +104,7 @@ def test_scale_restart_and_rollback_end_when_the_tasks_are_healthy(lab, tmp_path
     services(lab, "remove", "cart")
 
 
+@pytest.mark.slow
 def test_a_restart_whose_tasks_crash_fails_and_the_rollback_shows(lab, tmp_path):
     serve(lab, "mail", tmp_path)
     (tmp_path / "crash").touch()
@@ -111,6 +113,7 @@ def test_a_restart_whose_tasks_crash_fails_and_the_rollback_shows(lab, tmp_path)
     assert "no STRIPE_KEY" in wait_until("it was rolled back", lambda: problems(lab, "mail").get("ROLLED_BACK"))
 
 
+@pytest.mark.slow
 def test_a_crash_loop_is_explained_and_rolled_back(lab, tmp_path):
     ecs = lab.client()
     serve(lab, "pay", tmp_path)
@@ -124,6 +127,7 @@ def test_a_crash_loop_is_explained_and_rolled_back(lab, tmp_path):
     assert "already rolled back" in services(lab, "rollback", "pay", status=1).stderr
 
 
+@pytest.mark.slow
 def test_tasks_without_health_checks_that_exit_are_no_success_and_are_remembered(lab, tmp_path):
     create(lab, "job", f"test -e {tmp_path}/fixed && exec sleep 999; sleep 0.3; exit 3", count=0)
     assert "keeps starting tasks that fail" in services(lab, "scale", "job", 2, status=1).stderr
@@ -132,6 +136,7 @@ def test_tasks_without_health_checks_that_exit_are_no_success_and_are_remembered
     assert services(lab, "scale", "job", 0).stdout.startswith("job is steady: 0 of 0")
 
 
+@pytest.mark.slow
 def test_a_task_that_fits_nowhere_times_out(lab):
     create(lab, "huge", "true", memory=1000000, count=0, tags=[{"key": "compose:project", "value": "shop"}])
     assert "--timeout" in services(lab, "scale", "huge", 1, "--timeout", "1s", status=1).stderr
@@ -139,6 +144,7 @@ def test_a_task_that_fits_nowhere_times_out(lab):
     assert "cais compose down -p shop" in services(lab, "remove", "huge").stderr
 
 
+@pytest.mark.slow
 def test_a_failed_deployment_is_not_scaled_up_but_can_be_scaled_to_zero(lab):
     ecs = lab.client()
     ecs.register_task_definition(family="broken", containerDefinitions=[{"name": "main", "image": "none", "memory": 16, "command": ["/not-there"]}])
@@ -149,6 +155,7 @@ def test_a_failed_deployment_is_not_scaled_up_but_can_be_scaled_to_zero(lab):
     services(lab, "scale", "broken", 0)
 
 
+@pytest.mark.slow
 def test_rules_and_names_are_addresses(lab, search):
     elb, names = lab.client(service="elbv2"), lab.client(service="servicediscovery")
     own = elb.describe_target_groups(Names=["search"])["TargetGroups"][0]
@@ -166,6 +173,7 @@ def test_rules_and_names_are_addresses(lab, search):
     assert shown(lab, "search")["addresses"] == [search]
 
 
+@pytest.mark.slow
 def test_other_clusters_are_listed_in_pages_and_suggested(lab, search):
     ecs, names = lab.client(), [f"idle{number}" for number in range(205)]
     ecs.create_cluster(clusterName="many")
@@ -181,12 +189,14 @@ def test_other_clusters_are_listed_in_pages_and_suggested(lab, search):
     ("--cluster nowhere", 1, "no cluster nowhere"), ("scale search", 2, "number of tasks"), ("scale search 1x", 2, "number of tasks"),
     ("restart search --no-wait --timeout 1s", 2, "cannot be combined"), ("restart search --timeout soon", 2, "must be a time"),
     ("remove search --no-wait", 2, "--no-wait"), ("rollback search --to 0", 2, "--to must"), ("rollback search --to 99", 1, "efinition")])
+@pytest.mark.slow
 def test_usage_errors_are_reported_and_change_nothing(lab, search, words, status, error):
     before = shown(lab, "search")["deploymentId"]
     assert error in services(lab, *words.split(), status=status).stderr
     assert shown(lab, "search")["deploymentId"] == before
 
 
+@pytest.mark.slow
 def test_commands_avoid_a_paused_manager(lab):
     first = next(path.name for path in lab.directory.iterdir() if (path / "operator.sock").exists())
     lab.cais("stop", first)

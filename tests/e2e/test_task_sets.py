@@ -1,7 +1,11 @@
 """An EXTERNAL service, deployed from outside with task sets, by the aws CLI."""
 import json
 
+import pytest
+
 from harness import SAMPLE, wait_until
+
+pytestmark = pytest.mark.slow
 
 OF_WEB = ("--cluster", "default", "--service", "web")
 

@@ -123,6 +123,7 @@ def test_a_wrong_port_mapping_does_no_harm(shop):
     wait_until("it is reached", lambda: shop.site.fetch(shop.client, address, 8000))
 
 
+@pytest.mark.slow
 def test_nginx_fails_no_request_while_its_backend_is_replaced(shop):
     address = shop.service(shop.define("backend", SERVE, portMappings=PORT), desiredCount=0)
     assert resolve(shop, "backend.shop.local") == {address}
@@ -152,6 +153,7 @@ def test_nginx_fails_no_request_while_its_backend_is_replaced(shop):
     assert None not in answers and len(answers) == 3, answers
 
 
+@pytest.mark.slow
 def test_flows_leave_a_dead_task(shop):
     address = shop.service(shop.define("flows", SERVE), on="b", desiredCount=1)
     (first,) = shop.site.running(1, serviceName="flows")
@@ -183,6 +185,7 @@ def test_flows_leave_a_dead_task(shop):
             established.recv(1)
 
 
+@pytest.mark.slow
 def test_the_tag_is_refused_where_it_cannot_act(shop):
     (web,) = shop.ecs.describe_services(services=["web"])["services"]
     registry = web["serviceRegistries"][0]["registryArn"].rsplit("/", 1)[1]
@@ -207,6 +210,7 @@ def test_the_tag_is_refused_where_it_cannot_act(shop):
         shop.names.register_instance(ServiceId=shop.name("out", "CNAME")["Id"], InstanceId="i", Attributes={"AWS_INSTANCE_CNAME": "example.org"})
 
 
+@pytest.mark.slow
 def test_the_name_ends_with_its_service(shop):
     address = shop.service(shop.define("brief", IDLE), desiredCount=0)
     assert is_refused(shop, address)
@@ -214,6 +218,7 @@ def test_the_name_ends_with_its_service(shop):
     wait_until("the name has no address", lambda: resolve(shop, "brief.shop.local") == set())
 
 
+@pytest.mark.slow
 def test_it_needs_neither_agents_nor_managers(shop):
     address = shop.service(shop.define("unasked", IDLE), desiredCount=0)
     assert is_refused(shop, address)

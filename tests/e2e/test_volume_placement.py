@@ -66,6 +66,7 @@ def tag(cluster, service, **tags):
     cluster.ecs.tag_resource(resourceArn=cluster.service(service)["serviceArn"], tags=[{"key": f"cais:{key}", "value": value} for key, value in tags.items()])
 
 
+@pytest.mark.slow
 def test_services_of_0_2_0_are_held_while_its_agents_still_run(tmp_path):
     with contextlib.closing(VolumeCluster(tmp_path)) as cluster:
         cluster.programs = dict.fromkeys(("m1", "w11", "w12"), released.program("0.2.0"))
@@ -99,6 +100,7 @@ def fill_disk(path):
             file.write(bytes(1 << 16))
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(os.geteuid() != 0, reason="it mounts a small disk")
 def test_tasks_that_fail_on_a_full_disk_stay_with_their_volumes(tmp_path):
     command = "head -c 65536 /dev/zero >data/$CAIS_TASK_ID && echo $CAIS_TASK_ID >>data/starts && exec sleep 1000"
@@ -125,6 +127,7 @@ def test_tasks_that_fail_on_a_full_disk_stay_with_their_volumes(tmp_path):
         assert not list(tmp_path.glob("w12/volumes/[!.]*"))
 
 
+@pytest.mark.slow
 def test_managers_that_are_restored_do_not_delete_a_volume_again(cluster):
     cluster.add_service("db")
     _, home = cluster.wait_running("db")

@@ -102,6 +102,7 @@ def running(project, service, other_than=None):
                       bound=10)
 
 
+@pytest.mark.slow
 def test_one_line_carries_a_running_service_through_a_power_cut(lab, project):
     volume = Written(lab, "app_data")
     project.write({"main": writer_service()}, volumes={"data": None})
@@ -152,6 +153,7 @@ def test_a_cut_off_writer_ends_before_its_successor_starts(lab, project):
     project.run("down", "--volumes")
 
 
+@pytest.mark.slow
 def test_the_key_of_a_project_creates_its_volumes_in_the_pool(lab, project):
     box = {"image": "$IMAGE", "command": ["sleep", "600"], "healthcheck": HEALTHY, "stop_grace_period": "2s", "init": True}
     project.write({"web": {**box, "volumes": ["files:/data", "./uploads:/uploads"], "scale": 3},
@@ -180,6 +182,7 @@ def pooled(lab, image):
     return volume, expected
 
 
+@pytest.mark.slow
 def test_a_volume_moves_to_the_pool_and_back_with_all_its_metadata(pooled):
     volume, expected = pooled
     assert contents(path_of(volume)) == expected
@@ -192,6 +195,7 @@ def test_a_volume_moves_to_the_pool_and_back_with_all_its_metadata(pooled):
     wait_until_only_on(volume, POOL)
 
 
+@pytest.mark.slow
 def test_a_volume_in_the_pool_is_backed_up_and_restored(lab, pooled, tmp_path):
     volume, expected = pooled
     volume.run("backup", "--repository", tmp_path / "repository", "--secret", secret(lab, "restic", PASSWORD), "--create-repository")
@@ -217,6 +221,7 @@ def test_the_commands_of_a_backup_run_in_the_writer_wherever_it_is(lab, image, t
     volume.stop_serving()
 
 
+@pytest.mark.slow
 def test_a_task_does_not_start_empty_on_another_pool(lab, pooled):
     volume, _ = pooled
     with mounted_as_pool(lab, "-t", "tmpfs", "other"):
@@ -225,6 +230,7 @@ def test_a_task_does_not_start_empty_on_another_pool(lab, pooled):
         assert "the pool had it, and it is gone" in task["stoppedReason"] and os.listdir(pool_of(lab)) == []
 
 
+@pytest.mark.slow
 def test_a_full_pool_loses_nothing(lab, image):
     volume = Volume(lab, "large", image)
     (volume.create() / "large").write_bytes(os.urandom(2 << 20))

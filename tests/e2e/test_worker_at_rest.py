@@ -157,6 +157,7 @@ def test_processes(tmp_path, keys):
         go_through(cluster, cluster.run("sleeps", secrets=[]), {"secrets": []}, keys)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(WITHOUT is not None, reason=str(WITHOUT))
 def test_containers_are_started_and_entered_later(tmp_path, keys):
     with container_images.Registry(tmp_path / "registry", user="u", password=PASSWORD) as registry, \
@@ -183,6 +184,7 @@ def test_containers_are_started_and_entered_later(tmp_path, keys):
         go_through(cluster, task, public, keys, meanwhile)
 
 
+@pytest.mark.slow
 def test_a_stopped_lab_leaves_no_private_files_in_memory(fresh_lab, keys, monkeypatch):
     monkeypatch.setenv("CAIS_DISK_KEY", str(keys[0]))
     for _ in range(2):  # The worker starts again without them, as after a reboot.
