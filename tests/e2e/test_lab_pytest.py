@@ -21,7 +21,7 @@ HEADER = f"""import os, pathlib, signal, subprocess, time, pytest
 from urllib.request import urlopen
 from cais_lab import Lab, LabError, StatementFailed
 SMALL, HANG_S = {SMALL!r}, {HANG_S}
-pytestmark = [pytest.mark.slow, pytest.mark.lab(SMALL)]
+pytestmark = pytest.mark.lab(SMALL)
 
 def meet(name, count):
     pathlib.Path(f"{{name}}.{{os.getpid()}}").touch()
