@@ -27,7 +27,6 @@ pytestmark = pytest.mark.skipif(site_cluster.missing() is not None, reason=str(s
 
 INJECTS_FAULTS = True
 ROUND_S, FAULT_S = 20, 180
-KNOWN = ": keepalived: memory, KiB rises"  # See docs/reference/known-issues.md.
 JOBS = 6  # In each round.
 # With these, what is kept for a time or up to a size soon reaches its limit. growth.CEILINGS has the exceptions.
 SETTINGS = {"manager": {"test-retention-ms": 60000, "logs-mb": 1, "metrics-mb": 1, "audit-mb": 1, "backup-schedule": "1m", "backup-keep": 2},
@@ -129,6 +128,4 @@ def test_nothing_grows(tmp_path):
         problems = growth.problems(samples)
         print(*problems, sep="\n")  # Also if a request has failed.
         load.check()
-    assert all(KNOWN in problem for problem in problems), "\n".join([f"with CAIS_SEED={seed}:", *problems])
-    if problems:
-        pytest.xfail("\n".join(problems))
+    assert not problems, "\n".join([f"with CAIS_SEED={seed}:", *problems])

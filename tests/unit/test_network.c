@@ -75,6 +75,24 @@ TEST(each_container_of_a_bridge_task_has_ports_and_an_address_of_its_own)
     assert_clean();
 }
 
+/* keepalived never forgets an interface's name, so new names would make it grow without bound. */
+TEST(a_task_reuses_the_interface_name_of_one_that_is_gone)
+{
+    scope(buffer_fini) struct buffer first = {0};
+
+    for (unsigned task = 1; task <= 2; task++) {
+        scope(buffer_fini) struct buffer name = {0};
+
+        free_task_network(must_up(&(struct task_needs){
+            .dir = one, .address = "127.1.0.1", .task = task, .mode = BRIDGE}));
+        run_script("ls /proc/sys/net/ipv4/conf | grep veth", task == 1 ? &first : &name);
+        if (task == 2)
+            ck_assert_str_eq(buffer_text(&name), buffer_text(&first));
+        ck_assert_int_eq(down(one, task), 0);
+        assert_clean();
+    }
+}
+
 TEST(a_port_that_is_taken_is_refused_by_name)
 {
     struct task_needs needs = {.dir = one,

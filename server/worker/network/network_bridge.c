@@ -17,9 +17,9 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
+#include "proto/network/cidr.h"
 #include "server/system/program.h"
-#include "server/worker/network/public/sysctl.h"
-#include "server/worker/network/routes/interfaces.h"
+#include "server/worker/network/network_veth.h"
 #include "server/worker/network/routes/netlink.h"
 #include "storage/files/file.h"
 
@@ -30,29 +30,22 @@ enum {
 static const char plugin_path[] = "CNI_PATH=" PLUGINS;
 static const char one_thread[] = "GOMAXPROCS=1"; /* More threads would only wait for each other. */
 
-/* ---- CNI plugins */
+/* ---- the CNI plugin */
 
-/* Write the network configuration, in the format of the CNI specification. hairpinMode is needed
- * where bridged packets pass through the packet filter (br_netfilter): a container that connects to
- * its own published port gets its packets back through the same bridge port. host-local stores
+/* Write the network configuration, in the format of the CNI specification. host-local stores
  * addresses as files in the worker network's directory: leases/10.95.44.7 contains the lease's
  * name. */
 static void write_configuration(const struct worker_net *net, struct buffer *out)
 {
-    struct in_addr first = {htonl(net->subnet)};
-    char subnet[INET_ADDRSTRLEN];
+    char subnet[CIDR_TEXT_BYTES];
 
-    inet_ntop(AF_INET, &first, subnet, sizeof subnet);
-    buffer_append_format(
-        out,
-        "{\"cniVersion\":\"1.0.0\",\"name\":\"leases\",\"type\":\"bridge\",\"bridge\":\"%s\","
-        "\"isGateway\":true,\"hairpinMode\":true,\"ipam\":{\"type\":\"host-local\",\"dataDir\":\"%"
-        "s\","
-        "\"ranges\":[[{\"subnet\":\"%s/%d\"}]],\"routes\":[{\"dst\":\"0.0.0.0/0\"}]}}",
-        net->name, net->path, subnet, net->prefix);
+    buffer_append_format(out,
+                         "{\"cniVersion\":\"1.0.0\",\"name\":\"leases\",\"ipam\":{"
+                         "\"dataDir\":\"%s\",\"ranges\":[[{\"subnet\":\"%s/%d\"}]]}}",
+                         net->path, ipv4_print(net->subnet, subnet), net->prefix);
 }
 
-/* Read a plugin's error, which it prints as JSON on standard output. */
+/* Read the plugin's error, which it prints as JSON on standard output. */
 static char *plugin_problem(struct buffer *output, char *problem)
 {
     Command__Problem *malformed = NULL;
@@ -74,10 +67,10 @@ static char *plugin_problem(struct buffer *output, char *problem)
     return text;
 }
 
-/* One invocation of a plugin. */
+/* One invocation of the plugin. */
 struct invocation {
     const struct worker_net *net;
-    const char *plugin, *command;
+    const char *command;
     const char *lease;
     const char *netns_path; /* Path of the namespace; "" if the plugin needs none. */
     int held_fd;
@@ -91,7 +84,7 @@ static int run_plugin(const struct invocation *invocation, struct buffer *output
     scope(text_free) char *id = mem_format("CNI_CONTAINERID=%s", invocation->lease);
     scope(text_free) char *namespace = mem_format("CNI_NETNS=%s", invocation->netns_path);
     scope(buffer_fini) struct buffer configuration = {0};
-    const char *argv[] = {invocation->plugin, NULL};
+    const char *argv[] = {ADDRESS_PLUGIN, NULL};
     const char *environment[] = {command,     id,         namespace, "CNI_IFNAME=eth0",
                                  plugin_path, one_thread, NULL};
     struct program program = {.argv = argv,
@@ -112,62 +105,56 @@ static int run_plugin(const struct invocation *invocation, struct buffer *output
 
 /* ---- joining */
 
-static State__NetworkInterface *interface_of(const Supervise__CniResult *result)
-{
-    State__NetworkInterface *interface = mem_new(State__NetworkInterface);
-
-    state__network_interface__init(interface);
-    if (result->n_ips)
-        interface->address =
-            strndup(result->ips[0]->address, strcspn(result->ips[0]->address, "/"));
-    for (size_t i = 0; i < result->n_interfaces; i++)
-        if (*result->interfaces[i]->sandbox)
-            interface->mac = mem_string(result->interfaces[i]->mac);
-    return interface;
-}
-
-/* Return NULL if the output does not follow the specification. */
-static State__NetworkInterface *read_result(const struct buffer *output)
+/* Return false if the output does not follow the specification. */
+static bool read_address(const struct buffer *output, uint32_t *out)
 {
     Command__Problem *problem = NULL;
-    State__NetworkInterface *interface;
+    Supervise__CniResult *result;
     ProtobufCMessage *message;
+    bool is_valid;
 
     if (json_parse_known(&supervise__cni_result__descriptor,
                          (struct bytes){output->base, output->len}, &message, &problem) != 0) {
         problem_free(problem);
-        return NULL;
+        return false;
     }
-    interface = interface_of((Supervise__CniResult *)message);
+    result = (Supervise__CniResult *)message;
+    is_valid = result->n_ips > 0;
+    if (is_valid) {
+        const char *block = result->ips[0]->address;
+        scope(text_free) char *address = mem_format("%.*s", (int)strcspn(block, "/"), block);
+
+        is_valid = ipv4_parse(address, out);
+    }
     message_free(message);
-    if (*interface->address && *interface->mac)
-        return interface;
-    state__network_interface__free_unpacked(interface, NULL);
-    return NULL;
+    return is_valid;
 }
 
 int bridge_join(const struct worker_net *net, const char *lease, const char *netns_path,
                 int held_fd, State__NetworkInterface **out, char **out_problem)
 {
-    const struct invocation invocation = {net, BRIDGE_PLUGIN, "ADD", lease, netns_path, held_fd};
+    const struct invocation invocation = {net, "ADD", lease, netns_path, held_fd};
     scope(buffer_fini) struct buffer output = {0};
-    State__NetworkInterface *interface;
+    char text[CIDR_TEXT_BYTES], *mac;
+    uint32_t address;
     int r = run_plugin(&invocation, &output, out_problem);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;
-    interface = read_result(&output);
-    if (!interface) {
-        *out_problem = mem_format("%s returned no address", BRIDGE_PLUGIN);
+    if (!read_address(&output, &address)) {
+        *out_problem = mem_format("%s returned no address", ADDRESS_PLUGIN);
         return BRIDGE_REFUSED;
     }
-    /* Ports may be published on loopback addresses. */
-    r = sysctl_set("ipv4/conf", net->name, "route_localnet", 1);
-    if (r < 0)
-        state__network_interface__free_unpacked(interface, NULL);
-    else
-        *out = interface;
-    return err_up(r);
+    r = veth_connect(net, netns_path, address, &mac);
+    if (r < 0) {
+        *out_problem =
+            mem_format("cannot connect a veth pair to the bridge %s: %s", net->name, strerror(-r));
+        return BRIDGE_REFUSED;
+    }
+    *out = (State__NetworkInterface *)message_new(&state__network_interface__descriptor);
+    (*out)->address = mem_string(ipv4_print(address, text));
+    (*out)->mac = mac;
+    return 0;
 }
 
 static int delete_neighbour(struct netlink *netlink, unsigned device, int family, const char *text)
@@ -199,7 +186,7 @@ int bridge_flush_neighbours(const struct worker_net *net, const State__NetworkIn
 
 int bridge_leave(const struct worker_net *net, const char *lease, int held_fd, char **out_problem)
 {
-    const struct invocation invocation = {net, PLUGINS "/host-local", "DEL", lease, "", held_fd};
+    const struct invocation invocation = {net, "DEL", lease, "", held_fd};
     scope(buffer_fini) struct buffer output = {0};
     int r = run_plugin(&invocation, &output, out_problem);
 
@@ -208,18 +195,22 @@ int bridge_leave(const struct worker_net *net, const char *lease, int held_fd, c
 
 struct bridge_ports {
     uint32_t bridge;
-    struct buffer names; /* Each is followed by a NUL. */
+    int *devices;
+    size_t count;
 };
 
 static void note_bridge_port(void *context, const struct nlmsghdr *message)
 {
     struct bridge_ports *ports = context;
-    const struct nlattr *name = netlink_find(message, sizeof(struct ifinfomsg), IFLA_IFNAME);
+    const struct ifinfomsg *header = mnl_nlmsg_get_payload(message);
+    const struct nlattr *name = netlink_find(message, sizeof *header, IFLA_IFNAME);
     uint32_t master;
 
-    if (netlink_attribute(message, sizeof(struct ifinfomsg), IFLA_MASTER, &master, sizeof master) &&
-        master == ports->bridge && name && text_starts_with(mnl_attr_get_str(name), "veth"))
-        buffer_append(&ports->names, mnl_attr_get_str(name), strlen(mnl_attr_get_str(name)) + 1);
+    if (!netlink_attribute(message, sizeof *header, IFLA_MASTER, &master, sizeof master) ||
+        master != ports->bridge || !name || !text_starts_with(mnl_attr_get_str(name), "veth"))
+        return;
+    ports->devices = message_array_grow(ports->devices, ports->count, sizeof *ports->devices);
+    ports->devices[ports->count++] = header->ifi_index;
 }
 
 /* The kernel removes a task's veth pair with its namespace, but that happens in the background, and
@@ -235,9 +226,14 @@ static void remove_bridge_ports(const struct worker_net *net)
     mnl_attr_put_u32(netlink_begin(netlink, RTM_GETLINK, NLM_F_DUMP, &header, sizeof header),
                      IFLA_MASTER, ports.bridge);
     (void)netlink_request(netlink, note_bridge_port, &ports);
-    for (size_t at = 0; at < ports.names.len; at += strlen(buffer_text(&ports.names) + at) + 1)
-        (void)interface_remove(netlink, buffer_text(&ports.names) + at);
-    buffer_fini(&ports.names);
+    for (size_t i = 0; i < ports.count; i++) {
+        /* Not by name: another worker's task may have got the name meanwhile. */
+        const struct ifinfomsg port = {.ifi_index = ports.devices[i]};
+
+        netlink_begin(netlink, RTM_DELLINK, 0, &port, sizeof port);
+        (void)netlink_request(netlink, NULL, NULL);
+    }
+    free(ports.devices);
 }
 
 int bridge_remove(const struct worker_net *net)

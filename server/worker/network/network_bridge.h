@@ -1,9 +1,9 @@
 /*
- * A worker's bridge and the interfaces on it, created by the CNI plugins `bridge` and `host-local`
- * (Debian package containernetworking-plugins).
+ * A worker's bridge and the interfaces on it. The CNI plugin `host-local` (Debian package
+ * containernetworking-plugins) assigns their addresses, and network_veth.h connects them.
  *
  * Namespaces may join and leave concurrently. Their task must have a directory in the worker
- * network's directory; the plugins inherit `held_fd`, the lock on the task's directory (program.h).
+ * network's directory; the plugin inherits `held_fd`, the lock on the task's directory (program.h).
  * A lease is the name that an address is assigned to, and must be unique.
  */
 #pragma once
@@ -15,8 +15,8 @@ enum network_bridge_outcome {
     BRIDGE_REFUSED = 1,
 };
 
-#define PLUGINS       "/usr/lib/cni"
-#define BRIDGE_PLUGIN PLUGINS "/bridge"
+#define PLUGINS        "/usr/lib/cni"
+#define ADDRESS_PLUGIN PLUGINS "/host-local"
 
 /* Give the namespace an interface on the bridge, with an address and a default route. Creates the
  * bridge if necessary. The caller frees *out, or *out_problem on BRIDGE_REFUSED. */

@@ -24,7 +24,7 @@ bool network_offers(Ecs__NetworkMode__Value mode, char **out_reason)
         const char *program, *package;
     } needed[] = {
         {NFT_PROGRAM, "nftables"},
-        {BRIDGE_PLUGIN, "containernetworking-plugins"},
+        {ADDRESS_PLUGIN, "containernetworking-plugins"},
         {FLOWS_PROGRAM, "conntrack"},
     };
 

@@ -1,5 +1,6 @@
 #include "server/worker/network/routes/interfaces.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
@@ -67,6 +68,12 @@ static int change_address(struct netlink *netlink, int device, uint16_t type, ui
     struct nlmsghdr *message = netlink_begin(netlink, type, flags, &header, sizeof header);
 
     mnl_attr_put(message, IFA_LOCAL, cidr_len(address), address->bytes);
+    if (!address->is_ipv6 && address->prefix < 31) {
+        uint32_t own;
+
+        memcpy(&own, address->bytes, sizeof own);
+        mnl_attr_put_u32(message, IFA_BROADCAST, own | htonl(UINT32_MAX >> address->prefix));
+    }
     return err_up(netlink_request(netlink, NULL, NULL));
 }
 
@@ -151,8 +158,10 @@ int interface_set_up(struct netlink *netlink, int device, uint32_t mtu)
 {
     const struct ifinfomsg header = {
         .ifi_index = device, .ifi_flags = IFF_UP, .ifi_change = IFF_UP};
+    struct nlmsghdr *message = netlink_begin(netlink, RTM_SETLINK, 0, &header, sizeof header);
 
-    mnl_attr_put_u32(netlink_begin(netlink, RTM_SETLINK, 0, &header, sizeof header), IFLA_MTU, mtu);
+    if (mtu)
+        mnl_attr_put_u32(message, IFLA_MTU, mtu);
     return err_up(netlink_request(netlink, NULL, NULL));
 }
 

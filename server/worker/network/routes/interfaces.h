@@ -42,7 +42,8 @@ struct segment {
 int segment_read(struct netlink *netlink, const struct interface_addresses *addresses,
                  const struct cidr *address, struct segment *out);
 
-/* Add an address, unless the interface already has it. */
+/* Add an address, unless the interface already has it. Its prefix is that of its network, and it
+ * keeps its host bits. */
 int interface_address_add(struct netlink *netlink, int device, const struct cidr *address);
 
 /* Add an address to the loopback interface, or remove it. Idempotent. */
@@ -53,6 +54,7 @@ int loopback_remove(struct netlink *netlink, const struct cidr *address);
  * support the kind. */
 int interface_create(struct netlink *netlink, const char *name, const char *kind);
 
+/* An `mtu` of 0 leaves the MTU as it is. */
 int interface_set_up(struct netlink *netlink, int device, uint32_t mtu);
 
 /* Remove an interface, if it exists. */
