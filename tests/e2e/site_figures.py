@@ -39,13 +39,14 @@ def measure_processes(machine, figures, lives):
 
 
 def measure_files(machine, figures):
-    """Each entry of the manager's and the worker's directory is a figure. Deleted files that are still open show in the rest."""
-    listed = 0
+    """Each entry of the manager's and the worker's directory is a figure, and so is what other programs write to /var/lib. Deleted
+    files that are still open show in the rest."""
+    listed, others = 0, f"{machine.root}/var/lib/upper"
     for option, unit in (("--block-size=1K", "KiB"), ("--inodes", "files")):
-        for line in guide.shell(machine, f"du -sx {option} {STATE}/*/* /run", check=False).stdout.splitlines():
+        for line in guide.shell(machine, f"du -sx {option} {STATE}/*/* {others}/* /run", check=False).stdout.splitlines():
             size, path = line.split("\t")
-            figures[f"{path.removeprefix(f'{STATE}/')}, {unit}"] = int(size)
-            listed += int(size) if unit == "KiB" and path.startswith(STATE) else 0
+            figures[f"{path.removeprefix(f'{STATE}/').replace(others, '/var/lib')}, {unit}"] = int(size)
+            listed += int(size) if unit == "KiB" and path != "/run" else 0
     space = os.statvfs(machine.disk())
     figures["the rest of the disk, KiB"] = (space.f_blocks - space.f_bfree) * space.f_frsize // 1024 - listed
 

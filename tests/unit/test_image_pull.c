@@ -93,6 +93,17 @@ TEST(an_unavailable_registry_is_retried, .rows = ROWS(registry_errors))
     ck_assert(registry_errors[_i].calls == 1 || strstr(problem, "unauthorized"));
 }
 
+/* That cache is outside the worker's directory, and grows with every image. */
+TEST(a_pull_leaves_nothing_in_skopeos_cache)
+{
+    scope(text_free) char *reference = world_layout("l", NO_CONFIG, plain, 1), *log = NULL;
+
+    install_fake_skopeo("exec /usr/bin/skopeo --debug \"$@\" 2>>log");
+    oci__image__free_unpacked(world_image(reference, TASK), NULL);
+    log = read_text(world, "log");
+    ck_assert_msg(strstr(log, "using a memory-only cache") != NULL, "%s", log);
+}
+
 TEST(concurrent_requests_cause_one_pull)
 {
     enum { COUNT = 8 };

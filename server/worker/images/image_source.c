@@ -275,10 +275,23 @@ static int run(const struct image_source *source, const struct arguments *argume
     return IMAGE_REFUSED;
 }
 
+/* skopeo records every blob that it fetches in a cache that it never trims, and that only pushes
+ * need. No option disables it, but it stays in memory if its directory cannot be created. Root's
+ * directory is fixed, so root passes for another user, unless it has signatures of images where
+ * skopeo looks only for root. */
+static void disable_blob_cache(struct arguments *out)
+{
+    add(out, "env");
+    add(out, "XDG_DATA_HOME=/dev/null");
+    if (geteuid() == 0 && access("/var/lib/containers/sigstore", F_OK) < 0)
+        add(out, "_CONTAINERS_ROOTLESS_UID=65534");
+}
+
 static void start_arguments(struct arguments *out, const char *subcommand)
 {
     const char *const first[] = {"setpriv", "--pdeathsig", "KILL", "skopeo", subcommand};
 
+    disable_blob_cache(out);
     for (size_t i = 0; i < sizeof first / sizeof *first; i++)
         add(out, first[i]);
 }
