@@ -1,15 +1,17 @@
 /*
  * L3: the tasks of a deployment are spread over zones, with counts within one of each other.
  *
- * Tasks are not moved when a zone comes back, so this applies only to deployments placed in a
- * stable cluster: those first seen in the quiet phase, after every ACTIVE worker was connected at
- * two inspections in a row, and while all still are. Every zone must also have had capacity for all
- * of the deployment's tasks, at its first inspection and the one before, because a full zone does
- * not block placement. Nothing moves tasks later, so an eighth of the bound is a sufficient
+ * Not every service is rebalanced when a zone comes back, so this applies only to deployments
+ * placed in a stable cluster: those first seen in the quiet phase, after every ACTIVE worker was
+ * connected at two inspections in a row, and while all still are. Every zone must also have had
+ * capacity for all of the deployment's tasks, at its first inspection and the one before, because a
+ * full zone does not block placement. They need no moves, so an eighth of the bound is a sufficient
  * timeout.
  *
  * An uneven deployment grows in its emptiest zones: a zone that was given tasks while the cluster
  * was stable has at most one more than any other.
+ *
+ * A task that rebalancing is moving counts only where its replacement is.
  *
  * A flapping worker counts as disconnected, because new tasks avoid it.
  *
@@ -141,7 +143,8 @@ static void count_tasks(const struct picture *picture, const struct fact *servic
 
         if (task->task.service_seq != service->service.seq ||
             task->task.deployment_seq != service->service.deployment_seq ||
-            task->task.desired_stopped || task->task.state == STATE__TASK_STATE__TASK_STOPPED)
+            task->task.desired_stopped || task->task.leaving ||
+            task->task.state == STATE__TASK_STATE__TASK_STOPPED)
             continue;
         worker = picture_worker_row(picture, task->task.worker_seq);
         zone = worker ? zone_of(zones, worker->worker.zone) : NULL;

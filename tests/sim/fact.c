@@ -26,7 +26,7 @@ struct field {
     size_t offset;
 };
 
-enum { FIELDS_MAX = 16 };
+enum { FIELDS_MAX = 17 };
 
 /* Describe a number (N), id (I) or string (T) field in the kind's union member. */
 #define N(part, name)                                                                              \
@@ -89,9 +89,9 @@ static const struct {
     [FACT_TASK] = {"TASK",
                    {N(task, seq), I(task), N(task, worker_seq), N(task, service_seq),
                     N(task, deployment_seq), N(task, state), N(task, desired_stopped),
-                    N(task, silent), N(task, absent), N(task, stop_code), N(task, has_reason),
-                    N(task, version), N(task, cpu), N(task, memory), N(task, stopped_ms),
-                    T(task, token)}},
+                    N(task, silent), N(task, absent), N(task, leaving), N(task, stop_code),
+                    N(task, has_reason), N(task, version), N(task, cpu), N(task, memory),
+                    N(task, stopped_ms), T(task, token)}},
     [FACT_SCAN_DONE] = {"SCAN_DONE", {AT}},
     [FACT_CALL] = {"CALL",
                    {N(call, call), N(call, op), T(call, object), T(call, token), N(call, value)}},

@@ -300,8 +300,9 @@ struct fact {
             uint64_t worker_seq, service_seq, deployment_seq;
             uint64_t state;
             uint64_t desired_stopped;
-            uint64_t silent; /* It is kept, although its worker is lost. */
-            uint64_t absent; /* It is replaced, but may go on if its worker returns. */
+            uint64_t silent;  /* It is kept, although its worker is lost. */
+            uint64_t absent;  /* It is replaced, but may go on if its worker returns. */
+            uint64_t leaving; /* The scheduler is moving it, and stops it once it is replaced. */
             uint64_t stop_code;
             uint64_t has_reason; /* Whether it has a stopped reason. */
             uint64_t version;

@@ -380,6 +380,7 @@ static void fill_task(struct fact *fact, const State__Task *task, const State__T
     fact->task.deployment_seq = task->deployment_seq;
     fact->task.state = status->state;
     fact->task.absent = status->absent != 0;
+    fact->task.leaving = status->leaving != 0;
     fact->task.desired_stopped = status->desired_stopped != 0;
     fact->task.silent = status->silent != 0;
     fact->task.stop_code = status->stop_code;

@@ -137,7 +137,19 @@ static const struct history liveness[] = {
     RUNNING UNEVEN("1", "") UNEVEN("2", "") UNEVEN("3", "") UNEVEN("4", "")                        \
         UNEVEN("5", LIGHT("5", T3, worker))
 
+/* Both tasks in zone a are being moved, so a new one may go there. */
+#define LEAVING(at, id)                                                                            \
+    at " TASK 1 id=" id " worker_seq=1 service_seq=1 deployment_seq=1 state=3 version=1 "          \
+                        "leaving=1\n"
+#define MOVING(at, rest)                                                                           \
+    SCAN(at)                                                                                       \
+    ZONES(at, "") SERVICE(at, "desired=2 running=2") LEAVING(at, T1) LEAVING(at, T2) rest          \
+    SCAN_DONE(at)
+
 static const struct history spread[] = {
+    {"it grows where tasks are leaving", NULL, "",
+     RUNNING MOVING("1", "") MOVING("2", "") MOVING("3", "") MOVING("4", "")
+         MOVING("5", LIGHT("5", T3, "1"))},
     {"it grows where it is thin", NULL, "", GROWS("2")},
     {"it grows where it is thick", "L3",
      "given tasks in zone a, where it has 3 now, and has 0 in zone b", GROWS("1")},
