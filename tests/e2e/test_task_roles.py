@@ -50,6 +50,18 @@ def check_role(role):
     assert (status("GET", "/metrics"), status("GET", "/cais/status")) == (403, 403)
     assert status("POST", "/", **{"X-Amz-Target": "Cais.ListTokens"}) in (400, 403)
 
+def check_old_clients():
+    os.environ["HTTPS_PROXY"] = "http://127.0.0.1:1"  # A call to AWS fails here.
+    for region in ("us-east-1", "eu-west-1"):
+        for service in ("ecs", "iam", "s3", "dynamodb"):
+            assert boto3.client(service, region).meta.endpoint_url == url
+    assert boto3.client("ecs").list_clusters()["clusterArns"]
+    assert refusal(boto3.client("iam").list_roles) == "AccessDenied"
+    # Version 1 of the aws CLI passes this endpoint.
+    assert refusal(boto3.client("rds", endpoint_url="https://rds.amazonaws.com").describe_db_instances) == "AccessDenied"
+    assert boto3.client("s3", endpoint_url="https://store.example").generate_presigned_url(
+        "get_object", {"Bucket": "shop", "Key": "k"}).startswith("https://store.example/shop/k?")
+
 def refuses(service, target):
     # Errors of the server are no refusal.
     asked = botocore.awsrequest.AWSRequest("POST", url + "/", data="{}", headers={
@@ -119,6 +131,22 @@ def test_a_process_has_its_role(lab):
     lab.client().create_cluster()
     register(lab, "plain", make_role(lab, "looker"), "check_role('looker')")
     ends_well(lab, run(lab, "plain"))
+
+
+def test_clients_that_ignore_the_endpoint_variable_reach_the_lab(lab):
+    lab.client().create_cluster()
+    role = make_role(lab, "old-clients")
+    register(lab, "old", role, "check_old_clients()")
+    ends_well(lab, run(lab, "old"))
+
+    def data_path(**variables):
+        environment = [{"name": name, "value": value} for name, value in variables.items()]
+        lab.client().register_task_definition(family="shown", containerDefinitions=[
+            {"name": "main", "image": "any", "memory": 32, "environment": environment, "command": ["/bin/sh", "-c", "echo $AWS_DATA_PATH"]}])
+        ends_well(lab, task := run(lab, "shown"))
+        return lab.run_cais("logs", "--dir", lab.directory, task).stdout.strip()
+    assert re.fullmatch("/own:/.*/aws-data-host", data_path(AWS_DATA_PATH="/own"))
+    assert data_path(AWS_IGNORE_CONFIGURED_ENDPOINT_URLS="true") == data_path(AWS_ENDPOINT_URL="http://store.example") == ""
 
 
 # Saves the response from $1 in the file $2. Python would take longer to start than the leader takes to commit.
@@ -221,7 +249,7 @@ def test_containers_have_their_roles(tmp_path):
             lab.client().create_cluster()
             tasks = []
             for mode in ("awsvpc", "bridge", "host"):
-                program = f"check_role('role-of-{mode}')" + (f"\nknock({listeners()!r})" if mode == "awsvpc" else "")
+                program = f"check_role('role-of-{mode}')\ncheck_old_clients()" + (f"\nknock({listeners()!r})" if mode == "awsvpc" else "")
                 register(lab, mode, make_role(lab, f"role-of-{mode}"), program, image, networkMode=mode)
                 tasks.append(run(lab, mode))
             for task in tasks:

@@ -12,6 +12,7 @@
 #include "server/system/program_path.h"
 #include "server/system/shell_word.h"
 #include "server/system/spawn.h"
+#include "server/worker/spec/aws_data.h"
 #include "storage/files/file.h"
 
 #define CLIENT_AUTHORITY_KEY "/clients/authority.key"
@@ -30,44 +31,14 @@ static int write_client_file(const char *lab_dir, const char *name, const char *
     return err_up(file_replace_via(path, temporary, text_bytes(text), mode, FILE_NO_SYNC));
 }
 
-/* ---- endpoint rules */
-
-/* Return a rule set of Smithy's that keeps the caller's endpoint, unless that is missing or ends in
- * "aws.com". The caller frees the result. */
-static char *endpoint_rules(const struct layout_options *lab)
+static int write_aws_data(const char *lab_dir, const struct layout_options *lab)
 {
-    char *rules = mem_format(
-        "{'version': '1.0', 'parameters': {\n"
-        "  'Endpoint': {'builtIn': 'SDK::Endpoint', 'type': 'String'}},\n"
-        " 'rules': [\n"
-        "  {'type': 'endpoint', 'endpoint': {'url': {'ref': 'Endpoint'}}, 'conditions': [\n"
-        "   {'fn': 'isSet', 'argv': [{'ref': 'Endpoint'}]},\n"
-        "   {'fn': 'substring', 'argv': [{'ref': 'Endpoint'}, 0, 7, true], 'assign': 'end'},\n"
-        "   {'fn': 'not', 'argv': [\n"
-        "    {'fn': 'stringEquals', 'argv': [{'ref': 'end'}, 'aws.com']}]}]},\n"
-        "  {'type': 'endpoint', 'endpoint': {'url': 'http://%s:%u'}, 'conditions': []}]}\n",
-        lab->api_host, lab->api_port);
+    scope(text_free) char *url = mem_format("http://%s:%u", lab->api_host, lab->api_port);
+    scope(text_free) char *shell = mem_format("%s" CLIENT_DATA_DIR, lab_dir);
+    scope(text_free) char *tasks = mem_format("%s" CLIENT_TASK_DATA_DIR, lab_dir);
+    int r = aws_data_write_rules(shell, url);
 
-    for (char *quote = rules; (quote = strchr(quote, '\''));)
-        *quote = '"';
-    return rules;
-}
-
-static int write_endpoint_rules(const char *lab_dir, const struct layout_options *lab)
-{
-    /* Those in awscli/customizations/overridesslcommonname.py. */
-    static const char *const apis[] = {"docdb/2014-10-31",   "emr/2009-03-31", "health/2016-08-04",
-                                       "neptune/2014-10-31", "rds/2014-10-31", "sqs/2012-11-05"};
-    scope(text_free) char *rules = endpoint_rules(lab);
-    int r = 0;
-
-    for (size_t i = 0; i < sizeof apis / sizeof *apis && r == 0; i++) {
-        scope(text_free) char *name =
-            mem_format(CLIENT_DATA_DIR "/%s/endpoint-rule-set-1.json", apis[i]);
-
-        r = write_client_file(lab_dir, name, rules, 0666);
-    }
-    return err_up(r);
+    return err_up(r < 0 ? r : aws_data_write_all(tasks, url, lab->region));
 }
 
 /* ---- programs */
@@ -145,7 +116,7 @@ int client_files_write(const char *lab_dir, const struct layout_options *lab)
     int r = write_authority(lab_dir);
 
     if (r == 0)
-        r = write_endpoint_rules(lab_dir, lab);
+        r = write_aws_data(lab_dir, lab);
     for (size_t i = 0; i < sizeof programs / sizeof *programs && r == 0; i++)
         r = write_wrapper(lab_dir, programs[i]);
     return err_up(r);

@@ -1,8 +1,8 @@
 /*
  * The files in DIR/clients, for AWS's clients that ignore AWS_ENDPOINT_URL:
  *
- *     data/          for AWS_DATA_PATH. Version 1 of the aws CLI has AWS's own addresses built in
- *                    for some services; these endpoint rules replace them with the lab's.
+ *     data/          for AWS_DATA_PATH in a shell (aws_data.h).
+ *     task-data/     the same for the commands that a scenario runs, which have no proxy.
  *     bin/           for PATH: aws, terraform and tofu, run by `cais lab proxy` (aws_proxy.h).
  *     authority.pem  for AWS_CA_BUNDLE. It signs that proxy's certificates. A client that trusts
  *                    only it sends no request to AWS, even without the proxy.
@@ -14,9 +14,10 @@
 #include "server/lab/layout.h"
 #include "server/net/tls/authority.h"
 
-#define CLIENT_DATA_DIR  "/clients/data"
-#define CLIENT_BIN_DIR   "/clients/bin"
-#define CLIENT_AUTHORITY "/clients/authority.pem"
+#define CLIENT_DATA_DIR      "/clients/data"
+#define CLIENT_TASK_DATA_DIR "/clients/task-data"
+#define CLIENT_BIN_DIR       "/clients/bin"
+#define CLIENT_AUTHORITY     "/clients/authority.pem"
 
 /* Create or update the files. */
 int client_files_write(const char *lab_dir, const struct layout_options *lab);

@@ -30,6 +30,7 @@
 #include "server/worker/runtime/channel_files.h"
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/tree.h"
+#include "server/worker/spec/aws_data.h"
 #include "server/worker/users/oci_user.h"
 #include "server/worker/volumes/file_systems.h"
 #include "server/worker/volumes/host_volumes.h"
@@ -324,6 +325,8 @@ char *bundle_create(const Supervise__Spec *spec, Supervise__Container *container
         problem = secret_mounts_add(container, &resolved.files, users->first, &resolved.volumes);
     if (!problem)
         problem = mount_name_files(spec, container, network, hostname, &resolved.volumes);
+    if (!problem && *container->aws_data)
+        volumes_replace(&resolved.volumes, container->aws_data, AWS_DATA_MOUNT, true);
     if (!problem && container->router)
         problem = mount_router(container, &resolved);
     if (!problem && spec->assignment && spec->assignment->channel)

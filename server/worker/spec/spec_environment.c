@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/bytes.h"
 #include "base/mem.h"
@@ -12,6 +13,7 @@
 #include "proto/task/volume.h"
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/network/network.h"
+#include "server/worker/spec/aws_data.h"
 #include "server/worker/spec/secrets.h"
 #include "server/worker/volumes/pool_volume.h"
 
@@ -147,37 +149,73 @@ static void set_unless_given(Supervise__Container *out, const char *name, const 
         set_variable(out, mem_format("%s=%s", name, value));
 }
 
-/* Set the region from the task's ARN, unless the definition has one. SDKs differ in which variable
- * they read. */
+/* Return the region in the task's ARN, which the caller frees. */
+static char *region_of(const Worker__Assignment *assignment)
+{
+    const char *arn = assignment->task_arn + strlen("arn:aws:ecs:");
+
+    return mem_format("%.*s", (int)strcspn(arn, ":"), arn);
+}
+
+/* Set the task's region, unless the definition has one. SDKs differ in which variable they read. */
 static void set_region(const Worker__Assignment *assignment, Supervise__Container *out)
 {
     static const char *const names[] = {"AWS_REGION", "AWS_DEFAULT_REGION"};
-    const char *arn = assignment->task_arn + strlen("arn:aws:ecs:");
     const char *given = value_of(out, names[0]) ? value_of(out, names[0]) : value_of(out, names[1]);
-    scope(text_free) char *region =
-        given ? mem_string(given) : mem_format("%.*s", (int)strcspn(arn, ":"), arn);
+    scope(text_free) char *region = given ? mem_string(given) : region_of(assignment);
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         set_unless_given(out, names[i], region);
 }
 
+/* Return whether the definition says where AWS's clients are to go. */
+static bool chooses_endpoints(const Supervise__Container *out)
+{
+    const char *ignores = value_of(out, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
+
+    return value_of(out, "AWS_ENDPOINT_URL") || (ignores && strcasecmp(ignores, "true") == 0);
+}
+
+/* Redirect the clients that ignore AWS_ENDPOINT_URL. All of a worker's tasks with the same `url`
+ * share the files. Returns NULL, or a problem that the caller frees. */
+static char *set_aws_data(const struct spec_source *spec_source, const char *url,
+                          Supervise__Container *out)
+{
+    scope(text_free) char *region = region_of(spec_source->assignment);
+    scope(text_free) char *dir = mem_format("%s/aws-data-%s", spec_source->dir,
+                                            has_own_network(spec_source) ? "task" : "host");
+    const char *given = value_of(out, "AWS_DATA_PATH");
+    int r = aws_data_write_all(dir, url, region);
+
+    if (r < 0)
+        return mem_format("write %s: %s", dir, strerror(-r));
+    set_variable(out, mem_format("AWS_DATA_PATH=%s%s%s", given ? given : "", given ? ":" : "",
+                                 spec_source->runtime ? AWS_DATA_MOUNT : dir));
+    if (spec_source->runtime)
+        out->aws_data = steal(dir);
+    return NULL;
+}
+
 /* Set where a program finds the credentials of the task's role, and the API that accepts them. Call
  * this last, because the definition's own variables win. */
-static void set_role(const struct spec_source *spec_source, Supervise__Container *out)
+static char *set_role(const struct spec_source *spec_source, Supervise__Container *out)
 {
     const Worker__Assignment *assignment = spec_source->assignment;
     bool own_network = has_own_network(spec_source);
     const char *url = own_network ? "" : spec_source->credentials;
+    const char *api = own_network ? NETWORK_API_URL : spec_source->api;
     bool uses_role = *assignment->role && spec_source->secret && !has_own_credentials(out);
+    bool needs_data = spec_source->in_lab && !chooses_endpoints(out);
 
     if (!spec_source->api || (!uses_role && !spec_source->in_lab))
-        return;
+        return NULL;
     if (uses_role)
         set_variable(out, mem_format("AWS_CONTAINER_CREDENTIALS_%s_URI=%s/v2/credentials/%s-%s-%s",
                                      own_network ? "RELATIVE" : "FULL", url, assignment->task_id,
                                      spec_source->secret, out->name));
-    set_unless_given(out, "AWS_ENDPOINT_URL", own_network ? NETWORK_API_URL : spec_source->api);
+    set_unless_given(out, "AWS_ENDPOINT_URL", api);
     set_region(assignment, out);
+    return needs_data ? set_aws_data(spec_source, api, out) : NULL;
 }
 
 /* ---- environment files and secrets */
@@ -362,6 +400,5 @@ char *spec_environment(const struct spec_source *spec_source, Supervise__Contain
         set_variables(out, override->environment, override->n_environment);
     if (!problem && definition->firelens_configuration)
         problem = set_log_secrets(spec_source, out);
-    set_role(spec_source, out);
-    return problem;
+    return problem ? problem : set_role(spec_source, out);
 }

@@ -138,7 +138,7 @@ static bool add_addresses(struct rehearsal *rehearsal, const struct scenario_ste
  */
 static void add_aws_settings(const struct rehearsal *rehearsal, json_t *definition)
 {
-    scope(text_free) char *data = mem_format("%s" CLIENT_DATA_DIR, rehearsal->options.dir);
+    scope(text_free) char *data = mem_format("%s" CLIENT_TASK_DATA_DIR, rehearsal->options.dir);
 
     definition_set_variable(definition, "AWS_ENDPOINT_URL", rehearsal->options.endpoint);
     definition_set_variable(definition, "AWS_ACCESS_KEY_ID", "cais");
