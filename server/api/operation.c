@@ -69,6 +69,18 @@ const struct api_definition *api_of_target(const char *target)
 
 /* ---- lookup by target */
 
+const struct operation *operation_search_target(const char *target)
+{
+    const struct operation *found = NULL;
+
+    for (size_t i = 0; i < api_count && !found; i++) {
+        const char *action = apis[i]->target ? skip_prefix(target, apis[i]->target) : NULL;
+
+        found = action ? find(apis[i], action) : NULL;
+    }
+    return found;
+}
+
 /* FNV-1a, continued over another string. */
 static uint32_t hash_more(uint32_t hash, const char *text)
 {

@@ -276,6 +276,8 @@ const ProtobufCMessageDescriptor *record_type(enum table table);
 
 /* Return the operation with this name, including its prefix, or NULL. */
 const struct operation *operation_named(const char *name);
+/* Return the operation with this X-Amz-Target, or NULL. This needs no table, and is slower. */
+const struct operation *operation_search_target(const char *target);
 /* A hash table of all operations by X-Amz-Target, in which each request is looked up. */
 enum { OPERATION_SLOTS = 2048 };
 struct operation_targets {

@@ -268,14 +268,6 @@ static void drop_stream(struct call *call)
 
 /* ---- failover */
 
-static const struct operation *operation_of(const char *target)
-{
-    struct operation_targets targets;
-
-    operation_targets_init(&targets);
-    return operation_of_target(&targets, target, true);
-}
-
 /* Return whether another manager might succeed where this one failed. */
 static bool is_manager_failure(const struct contact *contact, const struct call *call)
 {
@@ -316,7 +308,7 @@ static int perform_call(struct contact *contact, struct call *call)
     int r = 0;
 
     buffer_clear(&contact->problem);
-    call->operation = operation_of(call->target);
+    call->operation = operation_search_target(call->target);
     call->stream.channel = CHANNEL_CLOSED;
     if (contact->profile.problem) {
         add_problem(contact, NULL, contact->profile.problem);

@@ -59,8 +59,17 @@ json_t *call_pages(struct deploy *deploy, const char *target, const char *list, 
 
 json_t *call_attributes(struct deploy *deploy, const char *name)
 {
-    return call_list(deploy, ECS "ListAttributes", "attributes", "{s:s, s:s}", "targetType",
-                     "container-instance", "attributeName", name);
+    json_t *attributes = json_object_get(deploy->attributes, name);
+
+    if (attributes)
+        return attributes;
+    attributes = call_list(deploy, ECS "ListAttributes", "attributes", "{s:s, s:s}", "targetType",
+                           "container-instance", "attributeName", name);
+    if (!deploy->attributes)
+        deploy->attributes = pool_pack(deploy->project, "{}");
+    if (!project_failed(deploy->project))
+        json_object_set(deploy->attributes, name, attributes);
+    return attributes;
 }
 
 const char *call_shared_address(struct deploy *deploy)
@@ -121,6 +130,7 @@ bool deploy_pause(struct deploy *deploy, uint64_t start_ms, const char *awaited)
                       deploy->options.timeout_s, awaited);
         return false;
     }
+    deploy->attributes = NULL;
     poll(NULL, 0, waited_ms < EARLY_MS ? EARLY_POLL_MS : LATE_POLL_MS);
     return true;
 }

@@ -32,7 +32,7 @@ json_t *call_pages(struct deploy *deploy, const char *target, const char *list, 
 #define call_list(deploy, target, list, ...)                                                       \
     call_pages(deploy, target, list, json_pack(__VA_ARGS__))
 
-/* Return the workers' attributes of this name. */
+/* Return the workers' attributes of this name. They are read again only after deploy_pause(). */
 json_t *call_attributes(struct deploy *deploy, const char *name);
 
 /* Return the address that all load balancer nodes share, as in a lab, or NULL. */

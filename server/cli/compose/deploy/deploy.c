@@ -68,7 +68,7 @@ static bool start_over(struct deploy *deploy, unsigned *attempts)
     deploy_report("retrying", json_object_iter_key(json_object_iter(errors)));
     sleep(*attempts);
     json_object_clear(errors);
-    deploy->definitions = deploy->families = deploy->pins = NULL;
+    deploy->attributes = deploy->definitions = deploy->families = deploy->pins = NULL;
     if (deploy->services)
         services_list(deploy);
     return true;

@@ -36,6 +36,7 @@ struct deploy {
     json_t *surveys;            /* Path -> what copies.c has read there. */
     json_t *changes;            /* What was changed, for the user. */
     json_t *conditions;         /* The last result of services_read(). */
+    json_t *attributes;         /* Name -> the result of call_attributes(), or NULL. */
     json_t *definitions; /* ARN -> description, of those that were read; see definitions.c. */
     json_t *families;    /* The project's task definition families, or NULL until listed. */
     json_t *last_used;   /* ECS name -> the definition's ARN, of the services that were removed. */

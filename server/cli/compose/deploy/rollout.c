@@ -356,8 +356,6 @@ static const char *watch_all(struct deploy *deploy, struct progress *all)
 {
     const char *awaited = NULL;
 
-    if (!read_conditions(deploy))
-        return pool_format(deploy->project, "the managers (%s)", contact_problem(deploy->contact));
     for (struct progress *one = all; one->service && !project_failed(deploy->project); one++) {
         if (one->phase == PHASE_WAITING) {
             awaited = awaited ? awaited : "";
@@ -415,6 +413,7 @@ void deploy_roll_out(struct deploy *deploy)
     const struct compose_plan *plan = deploy->plan;
     struct progress *all = mem_new_array(struct progress, plan->service_count + 1);
     uint64_t start_ms = 0;
+    bool has_conditions = false;
 
     for (size_t i = 0; i < plan->service_count; i++) {
         all[i].service = &plan->services[i];
@@ -435,7 +434,12 @@ void deploy_roll_out(struct deploy *deploy)
             }
         if (*awaited)
             deploy_pause(deploy, start_ms, awaited);
-        awaited = watch_all(deploy, all);
+        /* If nothing has changed, one reading serves a whole chain of dependencies. */
+        if (!has_conditions || *awaited || json_array_size(deploy->changes) > 0)
+            has_conditions = read_conditions(deploy);
+        awaited = has_conditions ? watch_all(deploy, all)
+                                 : pool_format(deploy->project, "the managers (%s)",
+                                               contact_problem(deploy->contact));
     }
     for (const struct progress *one = all; one->service && start_ms > 0; one++)
         if (one->phase == PHASE_WAITING)

@@ -70,11 +70,13 @@ static void place_volume(struct deploy *deploy, const char *name, bool to_pool, 
 
 void volumes_place(struct deploy *deploy)
 {
-    json_t *volumes = volumes_list(deploy);
+    json_t *volumes = NULL;
 
     foreach_member (volume, deploy->plan->named_volumes) {
         const json_t *in_pool = value_at(volume.value, "inPool");
 
+        if (in_pool && !volumes)
+            volumes = volumes_list(deploy);
         if (in_pool && is_misplaced(array_find(volumes, "name", volume.key), json_is_true(in_pool)))
             place_volume(deploy, volume.key, json_is_true(in_pool),
                          text_at(volume.value, "origin"));
