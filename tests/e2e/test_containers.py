@@ -282,6 +282,15 @@ def test_a_health_check_is_the_containers_user(tasks):
     assert tasks.wait(checked, "STOPPED")[0].raw["containers"][0]["exitCode"] == 33
 
 
+@pytest.mark.parametrize("mode", ["host", "bridge"])
+def test_no_container_becomes_the_owner_of_the_machines_null_device(lab, image, mode):
+    """crun 1.8 gives its standard streams to the container's user. Other tests run released versions, so root need not be the owner."""
+    tasks, script = Tasks(lab, image, mode), "until test -s /tmp/checked; do sleep 0.02; done; cat && echo >/dev/null"
+    checked = tasks.run(script, user="4321", healthCheck={"command": ["CMD-SHELL", "id -u >/tmp/checked"]})
+    assert tasks.wait(checked, "STOPPED")[0].raw["containers"][0]["exitCode"] == 0
+    assert os.stat("/dev/null").st_uid % 65536 != 4321  # A user namespace starts at a multiple of that.
+
+
 def test_a_task_over_its_memory_limit_is_killed_without_its_neighbour(tasks):
     neighbour = tasks.run("exec sleep 600")
     hog = tasks.run("exec busybox tail /dev/zero", memory=16)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -269,12 +270,26 @@ char *oci_enter(const Supervise__Spec *spec, const Supervise__Container *contain
                               group, out);
 }
 
+int oci_open_null(void)
+{
+    scope(file_close) int tree =
+        open_tree(AT_FDCWD, "/dev/null", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+    scope(text_free) char *path = mem_format("/proc/self/fd/%d", tree);
+    struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
+    int fd = -1;
+
+    if (tree >= 0 && mount_setattr(tree, "", AT_EMPTY_PATH, &read_only, sizeof read_only) == 0)
+        fd = open(path, O_RDWR | O_CLOEXEC);
+    /* Whoever may not mount the device may not change its owner either. */
+    return fd >= 0 ? fd : open("/dev/null", O_RDWR | O_CLOEXEC);
+}
+
 /* ---- a process with the caller's standard streams */
 
 /* Replace the standard streams by /dev/null. Return the path of the former standard error. */
 static char *discard_streams(void)
 {
-    scope(file_close) int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    scope(file_close) int null = oci_open_null();
     char *errors = mem_format("/proc/self/fd/%d", dup(STDERR_FILENO));
 
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)

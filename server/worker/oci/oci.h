@@ -48,6 +48,11 @@ struct oci_process {
     bool is_detached;
 };
 
+/* Open /dev/null as a standard stream for the OCI runtime, through a read-only mount. Older
+ * versions of crun give their standard streams to the container's user, who would then own the
+ * machine's /dev/null. Returns -1 with errno set, as open() does. */
+int oci_open_null(void);
+
 /* Build the OCI runtime command that runs the process with the caller's standard streams. Its exit
  * status becomes the runtime's. For a detached process the streams are replaced by /dev/null, and
  * the runtime exits once it has started. Execute the command in the bundle. The caller frees the

@@ -68,7 +68,9 @@ static int chown_stream(int fd, const Supervise__Container *container)
 
 static const char *set_files(const struct start *start)
 {
-    int input = start->input < 0 ? open("/dev/null", O_RDONLY | O_CLOEXEC) : start->input;
+    int input = start->input >= 0 ? start->input
+                : start->runtime  ? oci_open_null()
+                                  : open("/dev/null", O_RDONLY | O_CLOEXEC);
 
     if (input < 0 || dup2(input, STDIN_FILENO) < 0)
         return "input";
