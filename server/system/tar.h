@@ -37,14 +37,16 @@ char *tar_top_name(const char *path);
 
 /* Extract the archive from `fd`, with or without gzip. If `destination` is a directory, the entries
  * go into it. Otherwise the top entry gets that name, unless `needs_directory`. A directory never
- * replaces anything else, nor the reverse, and a file is replaced only by a complete one. No entry
- * is written outside `destination`. Changes the working directory. */
+ * replaces anything else, nor the reverse, and devices, pipes and sockets are not replaced. A file
+ * gets its name only when it is complete. No entry is written outside `destination`. Changes the
+ * working directory. */
 struct tar_target {
     int fd;
     const char *destination;
     const char *top_name; /* Entries and hard links must stay below this name. NULL: any name. */
     bool needs_directory;
     bool keeps_owners; /* Otherwise new entries belong to this process's user. */
+    bool syncs;        /* Make the result durable. */
 };
 
 char *tar_unpack(const struct tar_target *target);

@@ -1,7 +1,9 @@
 #include <archive.h>
 #include <archive_entry.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,13 +11,16 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "server/system/tar.h"
+#include "storage/files/file.h"
 
 enum { TAR_READ_BYTES = 1 << 16 };
 
 struct extraction {
     const struct tar_target *target;
     struct archive *in, *out;
-    char *new_top; /* Replaces the first component of each name; NULL: none. */
+    char *new_top;     /* Replaces the first component of each name; NULL: none. */
+    int *file_systems; /* With `syncs`: a descriptor on each one that was written to. */
+    size_t file_system_count;
 };
 
 char *tar_top_name(const char *path)
@@ -37,6 +42,37 @@ static char *extraction_problem(struct archive *archive, const char *name)
                                                    : "the archive is invalid");
 }
 
+/* Remember the file system of a directory that gets entries. */
+static void note_file_system(struct extraction *extraction, const char *dir)
+{
+    struct stat status, known;
+    int fd;
+
+    if (!extraction->target->syncs || stat(dir, &status) < 0)
+        return;
+    for (size_t i = 0; i < extraction->file_system_count; i++)
+        if (fstat(extraction->file_systems[i], &known) == 0 && known.st_dev == status.st_dev)
+            return;
+    fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    extraction->file_systems =
+        mem_resize(extraction->file_systems, extraction->file_system_count + 1, sizeof fd);
+    extraction->file_systems[extraction->file_system_count++] = fd;
+}
+
+/* Closes the descriptors. Returns 0, or the errno of a sync that has failed. */
+static int sync_file_systems(struct extraction *extraction)
+{
+    int error = 0;
+
+    for (size_t i = 0; i < extraction->file_system_count; i++) {
+        if (syncfs(extraction->file_systems[i]) < 0)
+            error = errno;
+        file_close(extraction->file_systems[i]);
+    }
+    free(extraction->file_systems);
+    return error;
+}
+
 /* Change to the directory that gets the entries. */
 static char *enter_destination(struct extraction *extraction, struct archive_entry *top)
 {
@@ -54,7 +90,6 @@ static char *enter_destination(struct extraction *extraction, struct archive_ent
     return chdir(dirname(parent)) < 0 ? mem_format("%s: %s", path, strerror(errno)) : NULL;
 }
 
-/* libarchive would complete a short file with zeros, and then give it its name. */
 static char *extract_content(struct extraction *extraction, struct archive_entry *entry,
                              const char *name)
 {
@@ -83,6 +118,25 @@ static char *extract_content(struct extraction *extraction, struct archive_entry
                : NULL;
 }
 
+/* libarchive would leave a file that it could not complete, so that gets its name only afterwards.
+ */
+static char *extract_file(struct extraction *extraction, struct archive_entry *entry,
+                          const char *name)
+{
+    const char *slash = strrchr(name, '/');
+    scope(text_free) char *partial =
+        mem_format("%.*s.cais-copy-%d", slash ? (int)(slash + 1 - name) : 0, name, (int)getpid());
+    char *problem;
+
+    archive_entry_copy_pathname(entry, partial);
+    problem = extract_content(extraction, entry, name);
+    if (!problem && rename(partial, name) < 0)
+        problem = mem_format("%s: %s", name, strerror(errno));
+    if (problem)
+        unlink(partial);
+    return problem;
+}
+
 static bool is_requested(const struct tar_target *target, const char *stored)
 {
     return !target->top_name || (text_starts_with(stored, target->top_name) &&
@@ -97,6 +151,11 @@ static char *local_name(const struct extraction *extraction, const char *stored)
                : mem_string(stored);
 }
 
+static bool is_copyable(mode_t mode)
+{
+    return S_ISREG(mode) || S_ISDIR(mode) || S_ISLNK(mode);
+}
+
 static char *extract_one(struct extraction *extraction, struct archive_entry *entry)
 {
     const char *stored = archive_entry_pathname(entry) ? archive_entry_pathname(entry) : "";
@@ -105,6 +164,7 @@ static char *extract_one(struct extraction *extraction, struct archive_entry *en
     scope(text_free) char *name = local_name(extraction, stored);
     scope(text_free) char *linked_name = local_name(extraction, linked);
     struct stat old;
+    bool exists;
 
     if (!is_requested(extraction->target, stored) ||
         (linked && !is_requested(extraction->target, linked)))
@@ -113,16 +173,22 @@ static char *extract_one(struct extraction *extraction, struct archive_entry *en
         name[strlen(name) - 1] = '\0';
     if (text_equals(name, ".")) /* The destination keeps its owner and mode. */
         return NULL;
-    if (!S_ISREG(type) && !S_ISDIR(type) && !S_ISLNK(type) && !linked)
+    if (!is_copyable(type) && !linked)
         return mem_format("%s must be a file, a directory or a link", name);
-    if (lstat(name, &old) == 0 && S_ISDIR(old.st_mode) != S_ISDIR(type))
+    exists = lstat(name, &old) == 0;
+    if (exists && S_ISDIR(old.st_mode) != S_ISDIR(type))
         return mem_format("%s exists, and is %sa directory", name, S_ISDIR(type) ? "not " : "");
+    if (exists && !is_copyable(old.st_mode))
+        return mem_format("%s is a device, a pipe or a socket, which a copy does not replace",
+                          name);
+    if (exists && S_ISDIR(type)) /* It may be a mount point. */
+        note_file_system(extraction, name);
     archive_entry_copy_pathname(entry, name);
     if (linked_name)
         archive_entry_copy_hardlink(entry, linked_name);
     if (!extraction->target->keeps_owners)
         archive_entry_set_perm(entry, archive_entry_perm(entry) & ~(mode_t)(S_ISUID | S_ISGID));
-    return extract_content(extraction, entry, name);
+    return (S_ISREG(type) && !linked ? extract_file : extract_content)(extraction, entry, name);
 }
 
 static char *extract_entries(struct extraction *extraction)
@@ -139,6 +205,8 @@ static char *extract_entries(struct extraction *extraction)
             return extraction_problem(extraction->in, "cannot read the archive");
         if (is_first)
             problem = enter_destination(extraction, entry);
+        if (is_first && !problem)
+            note_file_system(extraction, ".");
         if (!problem)
             problem = extract_one(extraction, entry);
     }
@@ -149,8 +217,10 @@ static char *extract_entries(struct extraction *extraction)
 
 char *tar_unpack(const struct tar_target *target)
 {
-    struct extraction extraction = {target, archive_read_new(), archive_write_disk_new(), NULL};
+    struct extraction extraction = {
+        .target = target, .in = archive_read_new(), .out = archive_write_disk_new()};
     char *problem;
+    int error;
 
     mem_must_have(extraction.in);
     mem_must_have(extraction.out);
@@ -167,5 +237,8 @@ char *tar_unpack(const struct tar_target *target)
     archive_read_free(extraction.in);
     archive_write_free(extraction.out);
     free(extraction.new_top);
+    error = sync_file_systems(&extraction);
+    if (error && !problem)
+        problem = mem_format("%s: %s", target->destination, strerror(error));
     return problem;
 }

@@ -6,6 +6,7 @@ import tarfile
 
 import pytest
 
+import compose
 import harness
 from test_compose_mounts import LAB, LONG_AGO, box, image, project, put, pytestmark
 
@@ -71,3 +72,18 @@ def test_the_volumes_of_a_stopped_service_and_of_a_job_are_reached(project):
     assert b"No such file" in piped(project, "app:/data/none", "x").stderr and project.lab.client().list_tasks()["taskArns"] == []
     project.run("start")
     assert project.shell("app", "cat /data/file /anonymous/copy") == "texttext"
+
+
+@pytest.mark.slow
+def test_a_copy_survives_a_power_cut(fresh_lab, image, tmp_path):
+    fresh_lab.up("--managers", "3", "--workers", "1", "--runtime", "runc", "--disks")
+    project = compose.Project(fresh_lab, tmp_path / "app", IMAGE=image)
+    put(project, "file", b"copied")
+    project.write({"app": box("data:/data")}, volumes={"data": None})
+    project.up()
+    (before,) = project.ids("app")
+    project.run("cp", "file", "app:/data/file")
+    fresh_lab.cais("fail-zone", "a")
+    fresh_lab.cais("restore-zone", "a")
+    harness.wait_until("another task runs", lambda: [task for task in project.tasks("app") if task.id != before and task.status == "RUNNING"])
+    assert project.shell("app", "cat /data/file") == "copied"

@@ -19,7 +19,7 @@ SKIPPED = {"build", ".git", "__pycache__", ".pytest_cache"}
 RENAMES = (
     "storage/files/", "storage/metrics/part.c", "server/cli/commands/cmd_backup.c", "server/lab/disks_clocks/cmd_container.c",
     "server/lab/cmd_order.c", "server/manager/features/backups/backup_directory.c", "server/setup/files.c",
-    "server/worker/images/", "server/worker/logs/log_file.c", "server/worker/network/network_record.c",
+    "server/system/tar_unpack.c", "server/worker/images/", "server/worker/logs/log_file.c", "server/worker/network/network_record.c",
     "server/worker/network/network_subnet.c", "server/worker/runtime/", "server/worker/supervisor/message_file.c", "tests/",
 )
 # These run code of ours in the child.

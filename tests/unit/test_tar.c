@@ -2,6 +2,7 @@
 #include <archive.h>
 #include <archive_entry.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <sys/mman.h>
 
 #include "base/mem.h"
@@ -122,17 +123,33 @@ TEST(a_link_is_followed_only_on_request, .rows = 2)
     ck_assert(lstat("there/link", &status) == 0 && S_ISREG(status.st_mode) == _i);
 }
 
-TEST(an_interrupted_copy_leaves_the_old_file)
+static const char *const interrupted[] = {"old", "missing"};
+
+TEST(an_interrupted_copy_leaves_the_old_file_and_no_part_of_the_new, .rows = ROWS(interrupted))
 {
     scope(text_free) char *problem = NULL;
+    glob_t found;
     int fd;
 
     ck_assert_int_eq(truncate("file", LARGE_BYTES), 0);
     fd = packed("file", "file", false);
     ck_assert_int_eq(ftruncate(fd, LARGE_BYTES / 2), 0);
-    problem = unpacked(fd, "old");
+    problem = unpacked(fd, interrupted[_i]);
     ck_assert_ptr_nonnull(problem);
     expect_text("old", "old");
+    ck_assert_int_eq(glob("{old?,missing,.[!.]}*", GLOB_BRACE, NULL, &found), GLOB_NOMATCH);
+}
+
+TEST(a_pipe_is_not_replaced)
+{
+    scope(text_free) char *problem = NULL;
+    struct stat status;
+
+    ck_assert_int_eq(mkfifo("pipe", 0600), 0);
+    problem = unpacked(packed("file", "file", false), "pipe");
+    ck_assert_pstr_eq(problem,
+                      "pipe is a device, a pipe or a socket, which a copy does not replace");
+    ck_assert(lstat("pipe", &status) == 0 && S_ISFIFO(status.st_mode));
 }
 
 static const char *const outside_names[] = {"../old", "up/old"};

@@ -97,5 +97,6 @@ const char *copy_files_run(const Supervise__Container *container, char *const *a
     return tar_unpack(&(struct tar_target){.fd = STDIN_FILENO,
                                            .destination = args[1],
                                            .needs_directory = text_in_list("directory", options),
-                                           .keeps_owners = text_in_list("archive", options)});
+                                           .keeps_owners = text_in_list("archive", options),
+                                           .syncs = true});
 }
