@@ -194,6 +194,16 @@ def test_a_path_that_loses_its_volume_is_warned_of(lab, project):
     assert detached() == [] and project.shell("a", "ls /d") == "row"
 
 
+def test_a_new_mount_inside_a_volume_is_warned_of(project):
+    def covered(*volumes, **more):
+        project.write({"a": box("outer:/d", *volumes) | more}, volumes={"outer": None, "inner": None})
+        return [note.split()[1] for note in project.up("--dry-run")["importantNotes"] if "no longer shows" in note]
+    assert covered("inner:/d/old") == []
+    project.up()
+    assert covered("inner:/d/old", "/dx", "/elsewhere") == []
+    assert covered("inner:/d/old", "/d/new", tmpfs=["/d/deep/tmp"]) == ["/d/new", "/d/deep/tmp"]
+
+
 @pytest.mark.slow
 def test_mounts_that_share_files_only_in_docker_are_warned_of(project):
     def warnings(*volumes):

@@ -1,7 +1,7 @@
 /*
  * Gives each VOLUME of an image a volume that lasts. A worker names the paths before the program
  * first runs (proto/task/image_volumes.h), and a label of the definition remembers them.
- * Also reports any volume that an update takes from its path.
+ * Also reports any volume that an update takes from its path, or covers in part.
  */
 #include "base/text.h"
 #include "proto/task/image_volumes.h"
@@ -73,21 +73,73 @@ static void report_detached(struct deploy *deploy, const struct plan_service *se
                      path, volume);
 }
 
+static bool is_shared_volume(const json_t *definition, const char *name)
+{
+    return text_equals(text_at(array_find(value_at(definition, "volumes"), "name", name),
+                               "dockerVolumeConfiguration.scope"),
+                       "shared");
+}
+
+/* Return the container's mount point or tmpfs in which a path lies, or NULL. */
+static const json_t *enclosing_mount(struct project *project, const json_t *container,
+                                     const char *path)
+{
+    json_t *mounts = pool_pack(project, "[]");
+    const json_t *found = NULL;
+    size_t longest = 0;
+
+    json_array_extend(mounts, value_at(container, "mountPoints"));
+    json_array_extend(mounts, value_at(container, "linuxParameters.tmpfs"));
+    foreach_item (mount, mounts) {
+        const char *at = text_at(mount, "containerPath");
+
+        if (at && strlen(at) > longest && text_starts_with(path, at) &&
+            strchr("/", path[strlen(at)])) {
+            found = mount;
+            longest = strlen(at);
+        }
+    }
+    return found;
+}
+
+/* Report the new mounts that cover a part of a shared volume. */
+static void check_covered(struct deploy *deploy, const struct plan_service *service,
+                          const json_t *earlier, json_t *mounts)
+{
+    struct project *project = deploy->project;
+
+    foreach_item (mount, mounts) {
+        const char *path = text_at(mount, "containerPath");
+        const json_t *before =
+            enclosing_mount(project, value_at(earlier, "containerDefinitions.0"), path);
+        const char *volume = text_at(before, "sourceVolume");
+
+        if (volume && !text_equals(text_at(before, "containerPath"), path) &&
+            is_shared_volume(earlier, volume) &&
+            array_find(value_at(service->container, "mountPoints"), "sourceVolume", volume) &&
+            array_find(volumes_list(deploy), "name", volume))
+            project_warn(project, service->name,
+                         "%s gets a mount of its own, so it no longer shows what the volume %s may "
+                         "have there. That volume keeps its data",
+                         path, volume);
+    }
+}
+
 static void check_mounts(struct deploy *deploy, const struct plan_service *service)
 {
     const json_t *earlier = value_at(earlier_definition(deploy, service), "taskDefinition");
 
     foreach_item (point, value_at(earlier, "containerDefinitions.0.mountPoints")) {
         const char *name = text_at(point, "sourceVolume"), *path = text_at(point, "containerPath");
-        const json_t *volume = array_find(value_at(earlier, "volumes"), "name", name);
         const json_t *planned =
             array_find(value_at(service->container, "mountPoints"), "containerPath", path);
 
-        if (path && !text_equals(path, ANCHOR_PATH) &&
-            text_equals(text_at(volume, "dockerVolumeConfiguration.scope"), "shared") &&
+        if (path && !text_equals(path, ANCHOR_PATH) && is_shared_volume(earlier, name) &&
             !text_equals(text_at(planned, "sourceVolume"), name))
             report_detached(deploy, service, path, name);
     }
+    check_covered(deploy, service, earlier, value_at(service->container, "mountPoints"));
+    check_covered(deploy, service, earlier, value_at(service->container, "linuxParameters.tmpfs"));
 }
 
 void kept_volumes_check(struct deploy *deploy)
