@@ -110,7 +110,8 @@ def test_a_provider_inside_a_module_reaches_the_lab(lab, shell, tmp_path):
 
 def test_the_tasks_of_a_scenario_find_the_lab(lab, tmp_path):
     (tmp_path / "client.py").write_text("""import boto3, os, signal
-boto3.client("sqs", endpoint_url=os.environ["AWS_ENDPOINT_URL"]).create_queue(QueueName="from-task")
+assert all(boto3.client(name).meta.endpoint_url == os.environ["AWS_ENDPOINT_URL"] for name in ("sqs", "sts"))
+boto3.client("sqs").create_queue(QueueName="from-task")
 open("created", "w").close()
 signal.pause()""")
     (tmp_path / "task.json").write_text(json.dumps({"family": "plain", "containerDefinitions": [{

@@ -53,8 +53,8 @@ def check_role(role):
 def check_old_clients():
     os.environ["HTTPS_PROXY"] = "http://127.0.0.1:1"  # A call to AWS fails here.
     for region in ("us-east-1", "eu-west-1"):
-        for service in ("ecs", "iam", "s3", "dynamodb"):
-            assert boto3.client(service, region).meta.endpoint_url == url
+        for service in ("ecs", "iam", "s3", "sts", "dynamodb"):
+            assert boto3.client(service, region).meta.endpoint_url == url, service
     assert boto3.client("ecs").list_clusters()["clusterArns"]
     assert refusal(boto3.client("iam").list_roles) == "AccessDenied"
     # Version 1 of the aws CLI passes this endpoint.

@@ -5,6 +5,10 @@
  */
 #pragma once
 
+/* Without this variable, old versions of boto3 have AWS's address for STS built in. */
+#define AWS_DATA_STS_NAME  "AWS_STS_REGIONAL_ENDPOINTS"
+#define AWS_DATA_STS_VALUE "regional"
+
 #define AWS_DATA_MOUNT "/.aws-data" /* Where a container sees the directory. */
 
 /* Write the rules for the services whose addresses are built into version 1 of the CLI. `url` is

@@ -191,6 +191,7 @@ static char *set_aws_data(const struct spec_source *spec_source, const char *url
         return mem_format("write %s: %s", dir, strerror(-r));
     set_variable(out, mem_format("AWS_DATA_PATH=%s%s%s", given ? given : "", given ? ":" : "",
                                  spec_source->runtime ? AWS_DATA_MOUNT : dir));
+    set_unless_given(out, AWS_DATA_STS_NAME, AWS_DATA_STS_VALUE);
     if (spec_source->runtime)
         out->aws_data = steal(dir);
     return NULL;

@@ -9,6 +9,7 @@
 #include "server/lab/rehearsal/definition.h"
 #include "server/lab/rehearsal/play/play.h"
 #include "server/lab/rehearsal/stateful.h"
+#include "server/worker/spec/aws_data.h"
 
 enum {
     RETRY_TIMEOUT_MS = 20 * 1000, /* How long to retry while there is no leader. */
@@ -144,6 +145,7 @@ static void add_aws_settings(const struct rehearsal *rehearsal, json_t *definiti
     definition_set_variable(definition, "AWS_ACCESS_KEY_ID", "cais");
     definition_set_variable(definition, "AWS_SECRET_ACCESS_KEY", "cais");
     definition_set_variable(definition, "AWS_DATA_PATH", data);
+    definition_set_variable(definition, AWS_DATA_STS_NAME, AWS_DATA_STS_VALUE);
 }
 
 static bool add_program(struct rehearsal *rehearsal, const struct scenario_step *step,
