@@ -155,8 +155,21 @@ TEST(nothing_survives_without_evidence)
         ck_assert_str_eq(reply_text(row, "result"), "untested");
         ck_assert_str_eq(reply_text(weak, "result"), "failed");
         ck_assert_str_eq(reply_text(weak, "outage"), "-");
+        ck_assert(!all[i] == !strstr(reply_text(weak, "cause"), "; not measured: "));
     }
     zone_evidence_fini(&brief);
+}
+
+TEST(a_failure_on_a_busy_machine_does_not_blame_the_service)
+{
+    json_auto_t *rows = json_pack("[{s:s, s:s}, {s:s}]", "result", "failed", "cause",
+                                  "3 requests hung", "result", "survived");
+
+    zone_rows_excuse(rows);
+    ck_assert_str_eq(reply_text(json_array_get(rows, 0), "result"), "untested");
+    ck_assert_str_eq(reply_text(json_array_get(rows, 0), "cause"),
+                     "this machine was too busy, and 3 requests hung");
+    ck_assert_str_eq(reply_text(json_array_get(rows, 1), "result"), "survived");
 }
 
 TEST(a_cause_stays_text_in_reports)

@@ -198,7 +198,7 @@ static void cut_zones(struct check_zones *check, json_t *report, json_t *rows)
         cut.obstacle = obstacle;
         cut.logs_dir = logs_dir = outputs_logs_dir(&check->outputs, zone, cut.trial.zone);
         if (!obstacle && !check->json)
-            printf("Cutting the power of %s.\n", cut.trial.zone);
+            printf("Checking the loss of %s.\n", cut.trial.zone);
         fflush(stdout);
         result = zone_cut_run(&cut, rows);
         if (check->outputs.earlier)

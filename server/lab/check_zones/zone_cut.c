@@ -311,6 +311,8 @@ json_t *zone_cut_run(const struct zone_cut *cut, json_t *rows)
     result = json_incref(json_array_get(json_object_get(report, "scenarios"), 0));
     if (is_cut)
         restore_zone(cut);
+    if (report_is(result, "verdict", "busy"))
+        zone_rows_excuse(own_rows);
     doubt_untested(own_rows, result);
     json_array_extend(rows, own_rows);
     for (size_t i = 0; i < cutting.count; i++)

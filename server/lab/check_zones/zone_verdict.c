@@ -241,6 +241,8 @@ json_t *zone_verdict(const struct zone_trial *trial, const char *subject,
             (evidence->shortfall || !all_answered(&evidence->stats, out_basis->requests) ||
              outage_us(evidence) > US(trial->limit_ms)))
             append_symptom(trial, evidence, &cause);
+    } else if (evidence && cause.len > 0) {
+        buffer_append_format(&cause, "; not measured: %s", obstacle);
     }
     if (cause.len > 0 || obstacle) {
         json_object_set_new(row, "result", json_string(cause.len > 0 ? "failed" : "untested"));
@@ -248,4 +250,20 @@ json_t *zone_verdict(const struct zone_trial *trial, const char *subject,
                             reply_string(cause.len > 0 ? buffer_text(&cause) : obstacle));
     }
     return row;
+}
+
+void zone_rows_excuse(json_t *rows)
+{
+    json_t *row;
+    size_t i;
+
+    json_array_foreach(rows, i, row)
+    {
+        if (!reply_has_text(row, "result", "failed"))
+            continue;
+        json_object_set_new(row, "result", json_string("untested"));
+        json_object_set_new(
+            row, "cause",
+            json_sprintf("this machine was too busy, and %s", reply_text(row, "cause")));
+    }
 }

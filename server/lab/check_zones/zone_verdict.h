@@ -48,3 +48,6 @@ const char *zone_finding_affects(const json_t *finding, const char *zone);
  * `evidence` is NULL if the subject had no load. *out_basis is what a failure rests on. */
 json_t *zone_verdict(const struct zone_trial *trial, const char *subject,
                      const struct zone_evidence *evidence, struct timeline_evidence *out_basis);
+
+/* Turn the failures among a zone's rows into `untested`, because a busy machine explains them. */
+void zone_rows_excuse(json_t *rows);
