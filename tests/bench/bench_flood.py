@@ -3,6 +3,7 @@ import collections
 import contextlib
 import http.client
 import json
+import multiprocessing
 import statistics
 import threading
 import time
@@ -14,6 +15,7 @@ import common
 import harness
 
 SECONDS = common.size(120, 0.1)  # For each of the four floods, and for all together.
+SECONDS_MAX = 1100  # A flood ends by itself, even if the benchmark is killed.
 CONNECTIONS = common.size(96, 3)
 BODY_BYTES = common.size(1000000, 10000)
 TASKS = common.size(6, 1)
@@ -99,19 +101,33 @@ def bystander_ms(session, addresses, cluster_arn, seconds):
             time.sleep(0.05)
 
 
-def flood(requests, bystander):
-    """requests: pairs of an address and a request. Returns the figures."""
-    ended, outcomes = threading.Event(), []
-    threads = [threading.Thread(target=repeat, args=(*requests[number % len(requests)], ended, outcomes)) for number in range(CONNECTIONS)]
+def send_flood(requests, ended, results):
+    stops, outcomes = threading.Event(), []
+    threads = [threading.Thread(target=repeat, args=(*requests[number % len(requests)], stops, outcomes), daemon=True)
+               for number in range(CONNECTIONS)]
     for thread in threads:
         thread.start()
+    ended.wait(SECONDS_MAX)
+    stops.set()
+    for thread in threads:
+        thread.join()
+    results.put(collections.Counter(outcomes))
+
+
+def flood(requests, bystander):
+    """requests: pairs of an address and a request. Returns the figures.
+
+    The flood has a process of its own. Otherwise the bystander's times would include its waits for the interpreter's lock.
+    """
+    ended, results = multiprocessing.Event(), multiprocessing.Queue()
+    flooder = multiprocessing.Process(target=send_flood, args=(requests, ended, results), daemon=True)
+    flooder.start()
     try:
         times = list(bystander)
     finally:
         ended.set()
-        for thread in threads:
-            thread.join()
-    counts, answered = collections.Counter(outcomes), [each for each in times if each is not None]
+    counts, answered = results.get(timeout=2 * harness.HANG_S), [each for each in times if each is not None]
+    flooder.join()
     if not counts["done"] or not answered:
         raise common.Failed(f"the flood: {dict(counts)}; {len(answered)} calls of the bystander were answered")
     done, throttled = counts.pop("done"), counts.pop("throttled", 0)
