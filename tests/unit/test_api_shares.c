@@ -80,6 +80,69 @@ TEST(small_requests_and_other_shares_pass_those_that_wait)
     ck_assert(list_is_empty(&world.api->budgets.granted));
 }
 
+static bool has_pause_thread(void)
+{
+    bool has;
+
+    pthread_mutex_lock(&world.api->lock);
+    has = world.api->has_pause_thread;
+    pthread_mutex_unlock(&world.api->lock);
+    return has;
+}
+
+static void date_back_claims(uint64_t claimed_ms)
+{
+    pthread_mutex_lock(&world.api->lock);
+    list_each (link, &world.api->budgets.waiting)
+        list_entry(link, struct http_exchange, claim.link)->claimed_ms = claimed_ms;
+    pthread_mutex_unlock(&world.api->lock);
+}
+
+static const struct {
+    const char *why;
+    uint64_t claimed_ms, contended_until_ms;
+    bool is_paused;
+} backlogs[] = {
+    {"a long wait beside another caller", 0, UINT64_MAX, true},
+    {"nobody else is calling", 0, 0, false},
+    {"a brief burst", UINT64_MAX / 2, UINT64_MAX, false},
+};
+
+TEST(only_a_backlog_beside_other_callers_is_paused, .rows = ROWS(backlogs))
+{
+    fill_budget();
+    set_deadlines(UINT64_MAX);
+    date_back_claims(backlogs[_i].claimed_ms);
+    world.api->contended_until_ms = backlogs[_i].contended_until_ms;
+    world_hold(false);
+    for (size_t i = 0; i < COUNT; i++)
+        expect_status(fds[i], 200, "clusterArn");
+    ck_assert_msg(has_pause_thread() == backlogs[_i].is_paused, "%s", backlogs[_i].why);
+}
+
+TEST(a_pause_holds_up_only_its_caller_and_only_until_it_ends)
+{
+    struct claim claims[] = {{.caller = 1}, {.caller = 1}, {.caller = 2}, {.caller = 2}};
+    struct budgets budgets;
+    uint64_t caller = 0;
+
+    budgets_init(&budgets);
+    for (size_t i = 0; i < ROWS(claims); i++) {
+        claims[i].cost = BUDGET_COST;
+        claims[i].until_ms = UINT64_MAX;
+        budgets_claim(&budgets, &claims[i]);
+    }
+    budgets_release(&claims[0]);
+    budgets_release(&claims[2]);
+    ck_assert(budgets_pause(&budgets, 1, 100));
+    ck_assert_ptr_eq(budgets_decide(&budgets, 2, 99), &claims[3]);
+    ck_assert_ptr_null(budgets_decide(&budgets, 1, 99));
+    ck_assert_uint_eq(budgets_next_pause_end(&budgets, &caller), 100);
+    ck_assert_ptr_eq(budgets_decide(&budgets, caller, 100), &claims[1]);
+    ck_assert_int_eq(claims[1].state, CLAIM_GRANTED);
+    ck_assert_uint_eq(budgets_next_pause_end(&budgets, &caller), 0);
+}
+
 TEST(a_request_that_has_waited_too_long_is_throttled_and_has_no_effect)
 {
     fill_budget();

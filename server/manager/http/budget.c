@@ -1,7 +1,5 @@
 #include "server/manager/http/budget.h"
 
-#include <stdbool.h>
-
 struct totals {
     size_t cost, bytes;
 };
@@ -72,7 +70,9 @@ struct claim *budgets_decide(struct budgets *budgets, uint64_t caller, uint64_t 
             claim->state = CLAIM_REFUSED;
             return claim;
         }
-        if (is_first && fits(budgets, claim)) {
+        if (now_ms >= claim->paused_until_ms)
+            claim->paused_until_ms = 0;
+        if (is_first && !claim->paused_until_ms && fits(budgets, claim)) {
             list_remove(link);
             add(&budgets->granted, claim, CLAIM_GRANTED);
             return claim;
@@ -80,4 +80,33 @@ struct claim *budgets_decide(struct budgets *budgets, uint64_t caller, uint64_t 
         is_first = false;
     }
     return NULL;
+}
+
+bool budgets_pause(struct budgets *budgets, uint64_t caller, uint64_t until_ms)
+{
+    bool has_waiting = false;
+
+    list_each (link, &budgets->waiting) {
+        struct claim *claim = list_entry(link, struct claim, link);
+
+        has_waiting |= claim->caller == caller;
+        if (claim->caller == caller && claim->paused_until_ms < until_ms)
+            claim->paused_until_ms = until_ms;
+    }
+    return has_waiting;
+}
+
+uint64_t budgets_next_pause_end(const struct budgets *budgets, uint64_t *out_caller)
+{
+    uint64_t end_ms = 0;
+
+    list_each (link, &budgets->waiting) {
+        const struct claim *claim = list_entry(link, struct claim, link);
+
+        if (claim->paused_until_ms && (!end_ms || claim->paused_until_ms < end_ms)) {
+            end_ms = claim->paused_until_ms;
+            *out_caller = claim->caller;
+        }
+    }
+    return end_ms;
 }

@@ -3,11 +3,12 @@
  * pool and the log always have room for the others.
  *
  * A request claims its cost from its caller's budget. If the budget is used up, the claim waits
- * behind the caller's earlier ones. Callers never wait for each other here. Does no I/O, and is not
- * thread-safe.
+ * behind the caller's earlier ones. Callers never wait for each other here, but one can be paused
+ * to leave time for the others. Does no I/O, and is not thread-safe.
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -27,7 +28,8 @@ struct claim {
     uint64_t until_ms; /* From this time on, a waiting claim is refused. */
 
     enum claim_state state; /* Set by the functions below. */
-    struct list link;       /* Private. */
+    struct list link;       /* This and the next field are private. */
+    uint64_t paused_until_ms;
 };
 
 struct budgets {
@@ -44,5 +46,13 @@ void budgets_claim(struct budgets *budgets, struct claim *claim);
 void budgets_release(struct claim *claim);
 
 /* Grant or refuse one of the caller's waiting claims and return it, or return NULL if all must keep
- * waiting. No timer is needed, because a claim only waits while another one is granted. */
+ * waiting. A claim only waits while another one is granted, or while it is paused. */
 struct claim *budgets_decide(struct budgets *budgets, uint64_t caller, uint64_t now_ms);
+
+/* Grant none of the claims that this caller has waiting before `until_ms`. Returns false if it has
+ * none. */
+bool budgets_pause(struct budgets *budgets, uint64_t caller, uint64_t until_ms);
+
+/* Return when the first pause ends, or 0 if there is none. Call budgets_decide() for *out_caller
+ * then. */
+uint64_t budgets_next_pause_end(const struct budgets *budgets, uint64_t *out_caller);

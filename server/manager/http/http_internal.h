@@ -62,7 +62,9 @@ struct api {
     size_t counted_count;
     atomic_uint_fast64_t answers[OPERATIONS_MAX + 1][COUNTED_STATUSES];
     struct histogram durations[OPERATIONS_MAX + 1];
-    atomic_uint render_costs[RENDER_COSTS]; /* Estimates by caller and operation (shares.c). */
+    atomic_uint render_costs[RENDER_COSTS];  /* Estimates by caller and operation (shares.c). */
+    atomic_uint_fast64_t last_caller;        /* A hash of who sent the last call, or 0. */
+    atomic_uint_fast64_t contended_until_ms; /* Until then, several callers use the API. */
     struct workload_counts *workload_counts;
     char *_Atomic region;               /* The cluster's region; NULL until it has been read. */
     atomic_uint_fast64_t region_log_ms; /* No region mismatch is logged before this time. */
@@ -74,6 +76,9 @@ struct api {
     /* List of struct http_exchange: completed by the core, not yet resumed. */
     struct list returned;
     struct budgets budgets; /* Their claims are those of exchanges. */
+    pthread_cond_t paused;  /* Wakes `pause_thread`, which ends the pauses of callers. */
+    pthread_t pause_thread;
+    bool has_pause_thread;
     /* One for the owner and one for each call in the core. The last one frees the struct. */
     size_t references;
     size_t resuming; /* Completed calls whose connections have not been resumed yet. */
@@ -142,6 +147,7 @@ struct http_exchange {
     const struct operation *operation;
     struct caller caller;
     Sts__Session *session; /* The caller's session (or NULL), until the call is submitted. */
+    uint64_t claimed_ms, granted_ms; /* Of `claim`. */
     struct claim claim;
     struct pending_call *pending;
     /* The parsed request while it is not submitted, as for OPERATION_COMPOSES. */
@@ -222,6 +228,8 @@ struct fair_item share_of(const struct http_exchange *exchange, const struct ope
                           const ProtobufCMessage *write);
 /* Close the connections of all queued exchanges. Call with api->lock held. */
 void shares_detach_waiting(struct api *api);
+/* Call after that, without the lock. */
+void shares_stop(struct api *api);
 
 /* unserved.c: respond to a request for an operation that Cais does not implement. */
 enum MHD_Result answer_unserved(struct http_exchange *exchange);

@@ -63,6 +63,7 @@ static void api_free(struct api *api)
 {
     must(list_is_empty(&api->pending_calls));
     pthread_cond_destroy(&api->resumed);
+    pthread_cond_destroy(&api->paused);
     pthread_mutex_destroy(&api->lock);
     while (api->settings) {
         struct api_settings_list *settings = api->settings;
@@ -742,6 +743,7 @@ int api_open(const struct api_config *config, struct api **out)
     budgets_init(&api->budgets);
     must_succeed(pthread_mutex_init(&api->lock, NULL));
     must_succeed(pthread_cond_init(&api->resumed, NULL));
+    must_succeed(pthread_cond_init(&api->paused, NULL));
     r = getrandom(&api->seed, sizeof api->seed, 0) == sizeof api->seed ? 0 : -EIO;
     if (r == 0)
         r = config->listen ? start(api) : start_operator(api);
@@ -760,6 +762,7 @@ void api_close(struct api *api)
         return;
     api_listener_shutdown(api->listener);
     detach_all(api);
+    shares_stop(api);
     session_proxies_stop(api->session_proxies);
     for (const struct api_settings_list *at = api->settings; at; at = at->older)
         gateway_stop(&at->value);
