@@ -140,11 +140,11 @@ static const struct history liveness[] = {
 /* Both tasks in zone a are being moved, so a new one may go there. */
 #define LEAVING(at, id)                                                                            \
     at " TASK 1 id=" id " worker_seq=1 service_seq=1 deployment_seq=1 state=3 version=1 "          \
-                        "leaving=1\n"
+       "leaving=1\n"
 #define MOVING(at, rest)                                                                           \
     SCAN(at)                                                                                       \
-    ZONES(at, "") SERVICE(at, "desired=2 running=2") LEAVING(at, T1) LEAVING(at, T2) rest          \
-    SCAN_DONE(at)
+    ZONES(at, "")                                                                                  \
+    SERVICE(at, "desired=2 running=2") LEAVING(at, T1) LEAVING(at, T2) rest SCAN_DONE(at)
 
 static const struct history spread[] = {
     {"it grows where tasks are leaving", NULL, "",
