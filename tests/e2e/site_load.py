@@ -149,10 +149,11 @@ class Load(contextlib.ExitStack):
         failed = sorted(f"{time.strftime('%H:%M:%S', time.gmtime(sent))} {name}: {error} after {ended - sent:.1f} s"
                         for name, client in self.clients.items() for sent, ended, error in list(client.failures)
                         if not any(sent < end and ended > began for began, end in self.faults))
-        assert not failed, "\n".join([f"{len(failed)} requests have failed outside of faults:", *failed[:20]])
-        for name, store in self.stores.items():
-            lost = store.lost()
-            assert not lost, f"{name}: {len(lost)} of {len(store.acknowledged)} acknowledged writes are lost"
+        problems = [f"{name}: {len(lost)} of {len(store.acknowledged)} acknowledged writes are lost"
+                    for name, store in self.stores.items() if (lost := store.lost())]
+        if failed:
+            problems += [f"{len(failed)} requests have failed outside of faults:", *failed[:20]]
+        assert not problems, "\n".join(problems)
 
     def __str__(self):
         return (f"{sum(client.count for client in self.clients.values())} requests have succeeded, of which "
