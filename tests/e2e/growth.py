@@ -31,6 +31,7 @@ CEILINGS = {
     "worker/restic, KiB": 4 << 10, "worker/restic, files": 800,  # Its cache has up to 256 directories for each of three kinds of file.
     "worker/volumes, KiB": 1 << 10,  # The shop's orders.
     "worker/balancer, KiB": 1200,  # HAProxy's log is emptied at 1 MiB.
+    "cais worker: mappings": 280,  # glibc keeps a stack and an arena, four mappings, for each of up to seven threads that once ran together.
 }
 
 
