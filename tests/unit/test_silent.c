@@ -97,6 +97,31 @@ TEST(a_new_leader_gives_it_time_to_return)
     ck_assert_uint_ge(lost_at(20000), began_ms + SILENT_GRACE_MS);
 }
 
+TEST(many_due_workers_are_lost_by_one_small_command_at_a_time)
+{
+    enum { WORKERS = 6, TASKS = PLAN_TASKS_MAX / 2 };
+    uint64_t seq = 0;
+
+    for (uint64_t worker = 1; worker <= WORKERS; worker++) {
+        for (int i = 0; i < TASKS; i++)
+            view_put_task(world.view, &(struct view_task){.seq = ++seq, .worker_seq = worker});
+        fall_silent(worker);
+    }
+    ck_assert_uint_eq(lost_at(100), 0);
+    world.now_ms += SILENT_GRACE_MS;
+    for (uint64_t first = 1; first < WORKERS; first += 2) {
+        scope(plan_fini) struct plan plan = {0};
+
+        schedule(world.view, world.now_ms, WORLD_BUDGET, &plan);
+        schedule(world.view, world.now_ms, WORLD_BUDGET, &plan);
+        ck_assert_uint_eq(plan.count, 1);
+        ck_assert_uint_eq(plan.items[0].count, 2);
+        ck_assert_uint_eq(plan.items[0].seqs[0], first);
+        ck_assert_uint_gt(plan.next_wakeup_ms, world.now_ms);
+        view_release(world.view, plan.items[0].token, 0);
+    }
+}
+
 /* Six tasks with seqs 1 to 6, of which four are stopped. */
 static const struct {
     enum service_stop_first first;

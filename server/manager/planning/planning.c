@@ -228,6 +228,7 @@ static void propose_item(struct planning *planning, const struct plan_item *item
         break;
     case PLAN_MOVE:
         proposal = propose(planning->core, move_command(planning, item), plan_applied, planning);
+        propose_set_weight(planning->core, proposal, item->count);
         break;
     case PLAN_LOSE:
         proposal =

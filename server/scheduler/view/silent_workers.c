@@ -31,19 +31,35 @@ static bool is_due(const struct view *view, const struct worker *worker, uint64_
     return false;
 }
 
-static void lose(struct view *view, struct worker *worker, struct plan *plan)
+/* The workers of one plan item. Each has a task, so the limit on tasks also bounds their number. */
+struct batch {
+    uint64_t seqs[PLAN_TASKS_MAX];
+    size_t count, tasks;
+};
+
+static void add_worker(struct batch *batch, const struct worker *worker)
+{
+    batch->seqs[batch->count++] = worker->seq;
+    list_each (link, &worker->residents)
+        batch->tasks++;
+}
+
+static void lose(struct view *view, const struct batch *batch, struct plan *plan)
 {
     struct plan_item *item = plan_add(plan, PLAN_LOSE, 0, flight_begin(view, NULL, NULL)->token);
 
-    item->seqs = mem_new_array(uint64_t, 1);
-    item->seqs[0] = worker->seq;
-    item->count = 1;
+    view->losing_token = item->token;
+    item->seqs = mem_copy(batch->seqs, batch->count * sizeof *batch->seqs);
+    item->count = batch->count;
 }
 
 uint64_t silent_workers(struct view *view, uint64_t now_ms, struct plan *plan)
 {
+    struct batch batch = {0};
     uint64_t next_ms = PLAN_NEVER;
 
+    if (seqmap_get(&view->flights, view->losing_token))
+        return PLAN_NEVER; /* Its release calls the scheduler again. */
     list_each (link, &view->silent) {
         struct worker *worker = list_entry(link, struct worker, silent_link);
 
@@ -53,15 +69,18 @@ uint64_t silent_workers(struct view *view, uint64_t now_ms, struct plan *plan)
         }
         if (worker->silent_check_ms == 0) {
             worker->silent_check_ms = now_ms + SILENT_GRACE_MS;
-        } else if (now_ms >= worker->silent_check_ms) {
+        } else if (now_ms >= worker->silent_check_ms && batch.tasks < PLAN_TASKS_MAX) {
             worker->silent_check_ms = now_ms + SILENT_CHECK_MS;
             if (is_due(view, worker, now_ms))
-                lose(view, worker, plan);
+                add_worker(&batch, worker);
         }
         if (worker->silent_check_ms < next_ms)
             next_ms = worker->silent_check_ms;
     }
-    return next_ms;
+    if (batch.count == 0)
+        return next_ms;
+    lose(view, &batch, plan);
+    return PLAN_NEVER;
 }
 
 void silent_reset(struct view *view)

@@ -5,6 +5,10 @@
  * until its grace time is over, and those of a service with the tag cais:lost-after until that time
  * is. Then the worker is declared lost again (command.LoseWorkers), which stops those tasks. The
  * same happens for tasks that were ordered to stop, since the worker cannot report that they did.
+ *
+ * A zone's workers are all due at about the same time. So that they neither fill the log nor hold
+ * up their tasks' replacements, only one such command is in flight, with about PLAN_TASKS_MAX
+ * tasks.
  */
 #pragma once
 

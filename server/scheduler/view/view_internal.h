@@ -301,6 +301,7 @@ struct view {
     struct list emptying;            /* Workers that must be empty by a deadline (evict.h). */
     struct list silent;              /* Workers that are not connected (silent_workers.h). */
     uint64_t emptying_token;         /* Flight of the last eviction of standalone tasks. */
+    uint64_t losing_token;           /* Flight of the last PLAN_LOSE. */
     uint64_t emptying_hold_until_ms; /* Plan no other before then. */
 };
 
