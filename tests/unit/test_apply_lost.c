@@ -79,6 +79,34 @@ TEST(the_service_counts_and_reports_the_loss_at_once_but_nothing_is_ordered_to_s
     ck_assert_ptr_nonnull(strstr(event, "(service web) has lost contact with 2 tasks on worker"));
 }
 
+/* Start a service's tasks on a new worker, and lose it. Return the events that the loss added. */
+static uint64_t lose_new_worker(unsigned id, unsigned tasks)
+{
+    scope(service_record_free) State__Service *before = NULL, *after = NULL;
+
+    worker = register_worker(id, "", 65536, 65536, 1);
+    place_tasks(service, primary, 100 * id, tasks, worker);
+    for (unsigned i = 0; i < tasks; i++)
+        report(worker, 100 * id + i, RUNNING, 0, 0, "");
+    before = service_of(service);
+    lose_with_grace("unreachable");
+    ck_assert_task(100 * id, RUNNING, true, REASON);
+    after = service_of(service);
+    return after->event_count - before->event_count;
+}
+
+TEST(a_service_gets_no_further_events_while_many_of_its_tasks_are_absent)
+{
+    scope(text_free) char *event = NULL;
+
+    update_service("web", 30, NULL, false);
+    ck_assert_uint_eq(lose_new_worker(3, 1), 1);
+    ck_assert_uint_eq(lose_new_worker(4, 30), 1);
+    event = newest_event(service);
+    ck_assert_ptr_nonnull(strstr(event, "has lost contact with 30 tasks"));
+    ck_assert_uint_eq(lose_new_worker(5, 1), 0);
+}
+
 TEST(tasks_are_given_up_when_the_grace_time_ends_with_the_first_reason)
 {
     w.now_ms += GRACE_MS - SILENT_MS - 1;

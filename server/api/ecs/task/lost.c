@@ -36,6 +36,10 @@ static uint64_t seq_at(const struct buffer *seqs, size_t index)
 
 /* ---- a worker is lost */
 
+/* A deployment that already has this many absent or stopping tasks gets no event for a further
+ * loss. Otherwise a zone's hundreds of workers would push all other events out of its history. */
+enum { REPORTED_TASKS_MAX = 25 };
+
 /* The state of one pass over a worker's tasks. */
 struct loss {
     const State__Worker *worker;
@@ -78,28 +82,33 @@ static bool is_in_grace(const struct apply *a, const State__Worker *worker)
            a->now_ms < worker->silent_ms + worker->grace_ms;
 }
 
-static void count_absent(struct loss *loss, uint64_t service_seq)
+static void count_absent(struct loss *loss, const State__Deployment *deployment)
 {
     struct service_loss *services = (void *)loss->services.base;
-    const struct service_loss first = {service_seq, 1};
+    const struct service_loss first = {deployment->service_seq, 1};
 
     for (size_t i = 0; i < loss->services.len / sizeof *services; i++) {
-        if (services[i].seq == service_seq) {
+        if (services[i].seq == first.seq) {
             services[i].count++;
             return;
         }
     }
-    buffer_append(&loss->services, &first, sizeof first);
+    if (deployment->stopping_count < REPORTED_TASKS_MAX)
+        buffer_append(&loss->services, &first, sizeof first);
 }
 
 static int mark_absent(struct apply *a, struct loss *loss, const struct task_pair *pair)
 {
     State__TaskStatus after = *pair->status;
+    struct loaded *loaded;
+    int r = load_deployment(a, pair->task->service_seq, pair->task->deployment_seq, &loaded);
 
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     after.absent = after.desired_stopped = true;
     after.stopping_ms = a->now_ms;
     after.stopped_reason = (char *)loss->reason;
-    count_absent(loss, pair->task->service_seq);
+    count_absent(loss, loaded->deployment);
     return err_up(task_mark_silent(a, pair, &after));
 }
 
