@@ -17,6 +17,8 @@
 /* Calls waiting for a response; beyond it ThrottlingException. */
 #define LIMIT_API_CALLS       4096u
 #define LIMIT_API_TIMEOUT_MS  4000u /* After this a call gets a response, finished or not. */
+/* How much longer a write that is on its way into the log waits for a leader that is only slow. */
+#define LIMIT_API_OVERTIME_MS 12000u
 
 /* Batches. PutLogEvents may have 1 MiB as AWS counts it, which excludes JSON names and escapes. */
 #define LIMIT_LOG_BODY_BYTES (4u << 20)

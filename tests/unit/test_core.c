@@ -330,6 +330,81 @@ TEST(clients_calls_beyond_the_limit_are_throttled, .rows = 2)
     free_many_results();
 }
 
+static uint64_t acknowledged_max;
+
+/* The followers respond, but seem to store nothing more. */
+static bool limit_acknowledgements(const Peer__PeerFrame *frame)
+{
+    if (frame->body_case == PEER__PEER_FRAME__BODY_APPEND_RESULT)
+        frame->append_result->last_log_index = acknowledged_max;
+    return false;
+}
+
+/* The leader keeps its office, but commits nothing until world_loses is reset. */
+static void write_to_slow_leader(struct server *server, struct fair_item share)
+{
+    static Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
+
+    run(100);
+    acknowledged_max = last_index();
+    world_loses = limit_acknowledgements;
+    submit_one(server, &asked, &request, share);
+    run(LIMIT_API_TIMEOUT_MS + 200);
+}
+
+TEST(a_write_waits_for_the_result_from_a_slow_leader, .rows = 2)
+{
+    write_to_slow_leader(_i ? follower() : leader(), (struct fair_item){.caller = 1});
+    ck_assert(!is_answered());
+    world_loses = NULL;
+    run_until(is_answered, 2000);
+    ck_assert_int_eq(asked.call.outcome, CALL_DONE);
+}
+
+TEST(the_wait_for_a_slow_leader_ends, .rows = 2)
+{
+    write_to_slow_leader(leader(), (struct fair_item){.caller = 1, .is_urgent = _i});
+    ck_assert_int_eq(is_answered(), _i);
+    run_until(is_answered, LIMIT_API_OVERTIME_MS);
+    ck_assert_int_eq(asked.call.outcome, CALL_UNKNOWN);
+    world_loses = NULL;
+}
+
+TEST(the_wait_for_a_slow_leader_ends_with_its_office)
+{
+    struct server *server = leader();
+
+    write_to_slow_leader(follower(), (struct fair_item){.caller = 1});
+    server->cut = true;
+    run_until(is_answered, 2000);
+    ck_assert_int_eq(asked.call.outcome, CALL_UNKNOWN);
+    world_loses = NULL;
+    server->cut = false;
+}
+
+static bool is_forward(const Peer__PeerFrame *frame)
+{
+    return frame->body_case == PEER__PEER_FRAME__BODY_FORWARD;
+}
+
+TEST(a_read_that_times_out_is_throttled_unless_the_leader_was_lost, .rows = 2)
+{
+    struct server *server = follower();
+
+    run(100);
+    world_loses = is_forward;
+    asked = (struct test_call){.call = {.operation = operation_named("ListClusters"),
+                                        .share.caller = 1,
+                                        .done = call_done}};
+    core_submit(server->core, &asked.call);
+    server->cut = _i;
+    run(2000);
+    server->cut = false;
+    run_until(is_answered, LIMIT_API_TIMEOUT_MS);
+    ck_assert_int_eq(asked.call.outcome, _i ? CALL_NO_LEADER : CALL_THROTTLED);
+    world_loses = NULL;
+}
+
 TEST(a_manager_that_is_far_behind_applies_in_portions)
 {
     Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;

@@ -31,7 +31,7 @@ enum call_outcome {
     /* It may or may not have been done: leadership was lost in between, or it timed out. */
     CALL_UNKNOWN,
     CALL_STALE,     /* An unconfirmed read, as the caller requested. */
-    CALL_THROTTLED, /* Nothing was done: the caller exceeds its fair share (calls.h). */
+    CALL_THROTTLED, /* Nothing was done, because the managers are overloaded (calls.h). */
 };
 
 struct call {

@@ -47,13 +47,39 @@ static void refuse_full(struct core *core, struct call *call, bool submitted)
     refuse(core, call, core_full_problem(core, submitted));
 }
 
+static bool knows_leader(const struct core *core)
+{
+    return core->turn.raft && raft_node_leader(core->turn.raft) != 0;
+}
+
+/* Return whether a client's call has had the same working leader since it arrived. If such a call
+ * is late, the cause is overload and not a failure. */
+static bool has_kept_leader(const struct core *core, const struct call *call)
+{
+    return call->share.caller && knows_leader(core) &&
+           (core->turn.ready || !raft_node_leads(core->turn.raft)) &&
+           core->calls.leader_since_ms + LIMIT_API_TIMEOUT_MS <= call->deadline_ms;
+}
+
+/* A write that may be done cannot be throttled, but a slow leader will still tell its result. The
+ * operator's commands do not wait that long. */
+static bool is_expired(const struct core *core, const struct call *call, bool may_be_done)
+{
+    bool awaits_result =
+        may_be_done && call->write && !call->share.is_urgent && has_kept_leader(core, call);
+
+    return core->turn.now_ms >= call->deadline_ms + (awaits_result ? LIMIT_API_OVERTIME_MS : 0);
+}
+
 /* A core without a Raft node is waiting for disk space. */
 static void expire_call(struct core *core, struct call *call, bool may_be_done)
 {
     if (!core->turn.raft && call->write && !may_be_done)
         refuse_full(core, call, false);
+    else if (may_be_done && call->write)
+        call_finish(core, call, CALL_UNKNOWN);
     else
-        call_finish(core, call, may_be_done && call->write ? CALL_UNKNOWN : CALL_NO_LEADER);
+        call_finish(core, call, has_kept_leader(core, call) ? CALL_THROTTLED : CALL_NO_LEADER);
 }
 
 void calls_complete(struct core *core)
@@ -97,11 +123,6 @@ static void admit(struct calls *calls)
         calls->admitted_bytes += call->weight;
         list_append(&calls->parked, &call->link);
     }
-}
-
-static bool knows_leader(const struct core *core)
-{
-    return core->turn.raft && raft_node_leader(core->turn.raft) != 0;
 }
 
 /* Without a leader the window is full because nothing completes, so callers are not throttled. */
@@ -270,6 +291,8 @@ void calls_leadership(struct core *core)
         forward_leader_changed(core, core->calls.known_leader);
     if (leader != 0)
         forward_leader_known(core, leader);
+    if (leader != core->calls.known_leader)
+        core->calls.leader_since_ms = core->turn.now_ms;
     core->calls.known_leader = leader;
     if (!core->turn.ready)
         reads_requeue(core);
@@ -349,7 +372,7 @@ static void expire_list(struct core *core, struct list *head, bool may_be_done)
     list_each (link, head) {
         struct call *call = list_entry(link, struct call, link);
 
-        if (core->turn.now_ms < call->deadline_ms)
+        if (!is_expired(core, call, may_be_done))
             continue;
         list_remove(link);
         if (call->result)
@@ -363,7 +386,7 @@ static void expire_proposed(struct core *core)
     list_each (link, &core->proposals.proposed) {
         struct proposal *proposal = list_entry(link, struct proposal, link);
 
-        if (!proposal->call || core->turn.now_ms < proposal->call->deadline_ms)
+        if (!proposal->call || !is_expired(core, proposal->call, true))
             continue;
         call_finish(core, steal(proposal->call), CALL_UNKNOWN);
     }

@@ -35,6 +35,7 @@ struct calls {
     size_t count;
     uint64_t checked_ms; /* When deadlines were last checked. */
     uint64_t known_leader;
+    uint64_t leader_since_ms; /* When known_leader last changed. */
 };
 
 /* Reads that share one ReadIndex round. */
