@@ -1,9 +1,12 @@
 """What `cais compose up` does with each key, and what it refuses. Every test ends with `down`, which must leave nothing."""
+import contextlib
 import http.client
+import http.server
 import os
 import socket
 import ssl
 import subprocess
+import threading
 
 import pytest
 
@@ -252,3 +255,31 @@ def test_a_built_image_reaches_the_workers_through_the_managers_or_the_registry(
         assert lab.run_cais("settings", "set", "--dir", lab.directory, f"registry=http://{registry.address}").returncode == 0
         project.up("--build", "--endpoint", lab.endpoint)
     assert project.get() == project.shell("b", "cat /srv/index.html") == "two" and project.up()["changes"] == []
+
+
+def test_up_continues_after_it_was_throttled(lab, project):
+    throttles = ["CreateService", "ListTasks"]
+
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            if throttles and self.headers["X-Amz-Target"].endswith(f".{throttles[0]}"):
+                del throttles[0]
+                status, body = 400, b'{"__type": "ThrottlingException", "message": "Rate exceeded"}'
+            else:
+                with contextlib.closing(http.client.HTTPConnection("127.0.0.1", lab.port, timeout=harness.HANG_S)) as connection:
+                    connection.request("POST", self.path, body, dict(self.headers))
+                    response = connection.getresponse()
+                    status, body = response.status, response.read()
+            self.send_response(status)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+    project.variables |= {"AWS_ACCESS_KEY_ID": "any", "AWS_SECRET_ACCESS_KEY": "any"}
+    project.write({"web": page("served")})
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        project.up("--endpoint", f"http://127.0.0.1:{proxy.server_port}")
+        proxy.shutdown()
+    assert not throttles and len(project.tasks("web")) == 1

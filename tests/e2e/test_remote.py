@@ -1,5 +1,6 @@
 """The operator works from another machine, with an endpoint and an access key, as far as policies allow."""
 import base64
+import http.server
 import json
 import os
 import re
@@ -374,6 +375,22 @@ def test_a_change_that_may_have_been_done_is_not_sent_again(admin):
         both = f"http://127.0.0.1:{mute.getsockname()[1]},{admin.endpoint}"
         assert "may have been executed" in admin.refusal("keys", "create", "twice", endpoint=both)
         assert "twice" not in [key["name"] for key in admin.json("keys", "list", endpoint=both)["keys"]]
+
+
+def test_a_throttled_change_is_sent_to_the_next_manager(admin):
+    class Busy(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.wfile.write(b"HTTP/1.1 400 Bad Request\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+
+    body = b'{"__type": "ThrottlingException", "message": "Rate exceeded"}'
+    with http.server.HTTPServer(("127.0.0.1", 0), Busy) as busy:
+        threading.Thread(target=busy.serve_forever, daemon=True).start()
+        address = f"http://127.0.0.1:{busy.server_port}"
+        assert "cais keys create: Rate exceeded" in admin.refusal("keys", "create", "late", endpoint=address)
+        admin.out("keys", "create", "late", endpoint=f"{address},{admin.endpoint}")
+        busy.shutdown()
+    assert "late" in [key["name"] for key in admin.json("keys", "list")["keys"]]
 
 
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGTERM])

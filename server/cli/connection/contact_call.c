@@ -268,6 +268,11 @@ static void drop_stream(struct call *call)
 
 /* ---- failover */
 
+static bool is_throttled(const struct call *call)
+{
+    return reply_has_text(call->response.body, "__type", "ThrottlingException");
+}
+
 /* Return whether another manager might succeed where this one failed. */
 static bool is_manager_failure(const struct contact *contact, const struct call *call)
 {
@@ -279,7 +284,7 @@ static bool may_send_again(const struct call *call)
     const char *message = reply_text(call->response.body, "message");
 
     return !call->was_sent || (call->operation && !operation_is_recorded(call->operation)) ||
-           call->response.status == STATUS_UNAVAILABLE || is_too_old(call) ||
+           call->response.status == STATUS_UNAVAILABLE || is_too_old(call) || is_throttled(call) ||
            (message && strstr(message, NOTHING_DONE));
 }
 
@@ -315,10 +320,12 @@ static int perform_call(struct contact *contact, struct call *call)
         return err_new(-EPERM);
     }
     for (size_t i = 0; i < contact->target_count; i++) {
+        bool is_last = i + 1 == contact->target_count;
+
         r = attempt(contact, call);
-        if (r == 0 && !is_manager_failure(contact, call))
+        if (r == 0 && !is_manager_failure(contact, call) && (is_last || !is_throttled(call)))
             break;
-        if (!note_failure(contact, call, r) || i + 1 == contact->target_count)
+        if (!note_failure(contact, call, r) || is_last)
             return r < 0 ? err_up(r) : err_new(-EREMOTEIO);
     }
     buffer_clear(&contact->problem);

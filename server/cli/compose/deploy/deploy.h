@@ -43,7 +43,7 @@ struct deploy {
     json_t *pins;        /* Service -> pin (pins.h), or NULL until they are read. */
     const char *repository; /* HOST/REPOSITORY, once it is known (store.h). */
     bool was_answered;
-    bool may_retry; /* The error is a manager's failure, as in a change of leader. */
+    bool may_retry; /* The error is temporary, as in a change of leader or an overload. */
 };
 
 /* Set the empty plan's `is_legacy` from the cluster, and call plan_build(). */
