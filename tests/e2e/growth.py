@@ -25,7 +25,7 @@ CEILINGS = {
     "table service_event, records": 300, "table service_event, bytes": 300 * 300,  # 100 for each of three services.
     "manager/state, KiB": 24 << 10, "manager/backups, KiB": 10 << 10,  # They contain those tables.
     "manager/audit, KiB": 1200, "manager/audit, files": 12, "manager/metrics, KiB": 1200, "manager/metrics, files": 16,  # The soak's 1 MiB.
-    "manager/logs, files": 16,  # The same. Smaller files fit more often.
+    "manager/logs, KiB": 1200, "manager/logs, files": 16,  # The same. Smaller files fit more often.
     "table parameter, bytes": 10_000,  # Each of 100 versions gains a byte when a counter needs one more.
     "manager/cost, KiB": 2 << 10, "manager/cost, files": 16,  # It keeps 800 days.
     "worker/restic, KiB": 4 << 10, "worker/restic, files": 800,  # Its cache has up to 256 directories for each of three kinds of file.
