@@ -387,16 +387,50 @@ static bool is_forward(const Peer__PeerFrame *frame)
     return frame->body_case == PEER__PEER_FRAME__BODY_FORWARD;
 }
 
+/* The link from the leader can break alone, and the follower's own link does not show that. */
+TEST(a_write_does_not_wait_longer_for_a_response_that_may_be_lost)
+{
+    struct server *server = follower();
+
+    write_to_slow_leader(server, (struct fair_item){.caller = 1});
+    core_peer_hello(server->core, leader()->id, NULL);
+    run_until(is_answered, 200);
+    ck_assert_int_eq(asked.call.outcome, CALL_UNKNOWN);
+    world_loses = NULL;
+}
+
+static bool deny_leadership(const Peer__PeerFrame *frame)
+{
+    if (frame->body_case == PEER__PEER_FRAME__BODY_FORWARDED)
+        frame->forwarded->not_leader = true;
+    return false;
+}
+
+static void submit_read(struct server *server)
+{
+    asked = (struct test_call){.call = {.operation = operation_named("ListClusters"),
+                                        .share.caller = 1,
+                                        .done = call_done}};
+    core_submit(server->core, &asked.call);
+}
+
+TEST(a_read_is_not_throttled_if_the_leader_has_stepped_down)
+{
+    run(100);
+    world_loses = deny_leadership;
+    submit_read(follower());
+    run_until(is_answered, LIMIT_API_TIMEOUT_MS + 200);
+    ck_assert_int_eq(asked.call.outcome, CALL_NO_LEADER);
+    world_loses = NULL;
+}
+
 TEST(a_read_that_times_out_is_throttled_unless_the_leader_was_lost, .rows = 2)
 {
     struct server *server = follower();
 
     run(100);
     world_loses = is_forward;
-    asked = (struct test_call){.call = {.operation = operation_named("ListClusters"),
-                                        .share.caller = 1,
-                                        .done = call_done}};
-    core_submit(server->core, &asked.call);
+    submit_read(server);
     server->cut = _i;
     run(2000);
     server->cut = false;

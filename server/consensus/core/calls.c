@@ -58,7 +58,7 @@ static bool has_kept_leader(const struct core *core, const struct call *call)
 {
     return call->share.caller && knows_leader(core) &&
            (core->turn.ready || !raft_node_leads(core->turn.raft)) &&
-           core->calls.leader_since_ms + LIMIT_API_TIMEOUT_MS <= call->deadline_ms;
+           core->calls.doubted_ms + LIMIT_API_TIMEOUT_MS < call->deadline_ms;
 }
 
 /* A write that may be done cannot be throttled, but a slow leader will still tell its result. The
@@ -292,10 +292,16 @@ void calls_leadership(struct core *core)
     if (leader != 0)
         forward_leader_known(core, leader);
     if (leader != core->calls.known_leader)
-        core->calls.leader_since_ms = core->turn.now_ms;
+        core->calls.doubted_ms = core->turn.now_ms;
     core->calls.known_leader = leader;
     if (!core->turn.ready)
         reads_requeue(core);
+}
+
+void calls_doubt_leader(struct core *core, uint64_t peer)
+{
+    if (peer == core->calls.known_leader)
+        core->calls.doubted_ms = core->turn.now_ms;
 }
 
 /* ---- the turn */

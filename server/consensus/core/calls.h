@@ -35,7 +35,7 @@ struct calls {
     size_t count;
     uint64_t checked_ms; /* When deadlines were last checked. */
     uint64_t known_leader;
-    uint64_t leader_since_ms; /* When known_leader last changed. */
+    uint64_t doubted_ms; /* When known_leader last changed, or calls_doubt_leader() named it. */
 };
 
 /* Reads that share one ReadIndex round. */
@@ -58,6 +58,9 @@ void calls_applied(struct core *core, uint64_t index);
  * are ready or have timed out. */
 int calls_turn(struct core *core);
 void calls_leadership(struct core *core); /* Call when the leader, term or readiness changed. */
+/* Call if the peer says that it does not lead, or if its responses may have been lost. If it is the
+ * known leader, overload no longer explains why the current calls are late. */
+void calls_doubt_leader(struct core *core, uint64_t peer);
 /* Finish all calls, because the core is stopping. */
 void calls_stop(struct core *core);
 void calls_requeue_reads(

@@ -78,6 +78,7 @@ void core_peer_hello(struct core *core, uint64_t peer, const Peer__Hello *hello)
 {
     struct manager_level *level = find(core, peer);
 
+    calls_doubt_leader(core, peer);
     if (!hello && level)
         *level = (struct manager_level){0};
     if (!level)

@@ -66,6 +66,7 @@ static void receive_forwarded(struct core *core, uint64_t from, Peer__Forwarded 
     if (body->throttled && call->share.caller) {
         call_finish(core, call, CALL_THROTTLED);
     } else if (body->not_leader) {
+        calls_doubt_leader(core, from);
         core->forwarding.after_ms = core->turn.now_ms + PAUSE_MS;
         list_append(&core->calls.parked, &call->link);
     } else if (body->unknown || (call->write && !body->result)) {
