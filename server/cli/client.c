@@ -315,6 +315,17 @@ int client_operator(const char *dir, const char *action, const json_t *request, 
     return err_up(call_local(dir, text, timeout_ms, out));
 }
 
+bool client_is_throttled(const struct client_response *response)
+{
+    return text_equals(json_string_value(json_object_get(response->body, "__type")),
+                       "ThrottlingException");
+}
+
+bool client_is_transient(const struct client_response *response)
+{
+    return response->status >= 500 || client_is_throttled(response);
+}
+
 const char *client_reason(int r)
 {
     switch (r) {

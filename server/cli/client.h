@@ -17,6 +17,10 @@ struct client_response {
     json_t *body; /* The caller frees it. */
 };
 
+bool client_is_throttled(const struct client_response *response);
+/* Return whether the manager has failed or is overloaded, so that a later request may succeed. */
+bool client_is_transient(const struct client_response *response);
+
 enum { CLIENT_HOST_CHARS = 253, CLIENT_ADDRESS_BYTES = CLIENT_HOST_CHARS + sizeof ":65535" };
 
 /* A parsed endpoint. */

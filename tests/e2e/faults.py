@@ -17,7 +17,8 @@ import botocore.exceptions
 import botocore.handlers
 
 CLIENT_ERRORS = (botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError, OSError, http.client.HTTPException)
-NO_LEADER = re.compile("No leader is known|Leadership was lost|no manager (can be reached )?that keeps", re.I)
+# A leader that is starved, or has lost its majority and does not know it yet, throttles.
+NO_LEADER = re.compile("No leader is known|Leadership was lost|Rate exceeded|no manager (can be reached )?that keeps", re.I)
 DISK_FULL = re.compile(r"The disk of manager \S+ is full")
 FRONT_RESET = re.compile(r"^(\S+) \S+ info front\.reset ", re.M)
 
@@ -114,7 +115,7 @@ def explain(error):
     """Whether the running test's faults explain this error of a call, so that the call may be repeated."""
     if isinstance(error, botocore.exceptions.ClientError):
         status, said = error.response["ResponseMetadata"]["HTTPStatusCode"], error.response.get("Error", {})
-        return may_lack_leader() and (status == 503 or status >= 500 and NO_LEADER.search(said.get("Message") or "") is not None)
+        return may_lack_leader() and (status == 503 or NO_LEADER.search(said.get("Message") or "") is not None)
     if isinstance(error, botocore.exceptions.ConnectionError):
         return may_lack_leader()
     return is_broken(error) and may_break_connections()

@@ -154,6 +154,13 @@ def test_only_what_a_fault_explains_is_retried(call, mishap, has_fault):
                 call(endpoint)
 
 
+@pytest.mark.parametrize("call", [by_client, by_cli])
+def test_a_fault_explains_throttling(call):
+    with faults.watched(file_injects=False), failing_once((400, "Rate exceeded")) as endpoint:
+        faults.note()
+        assert call(endpoint)["clusterArns"] == ["a"]
+
+
 def test_a_fault_explains_nothing_in_the_next_test():
     faults.note()
     faults.begin_test()

@@ -268,11 +268,6 @@ static void drop_stream(struct call *call)
 
 /* ---- failover */
 
-static bool is_throttled(const struct call *call)
-{
-    return reply_has_text(call->response.body, "__type", "ThrottlingException");
-}
-
 /* Return whether another manager might succeed where this one failed. */
 static bool is_manager_failure(const struct contact *contact, const struct call *call)
 {
@@ -284,8 +279,8 @@ static bool may_send_again(const struct call *call)
     const char *message = reply_text(call->response.body, "message");
 
     return !call->was_sent || (call->operation && !operation_is_recorded(call->operation)) ||
-           call->response.status == STATUS_UNAVAILABLE || is_too_old(call) || is_throttled(call) ||
-           (message && strstr(message, NOTHING_DONE));
+           call->response.status == STATUS_UNAVAILABLE || is_too_old(call) ||
+           client_is_throttled(&call->response) || (message && strstr(message, NOTHING_DONE));
 }
 
 /* Record the failure. Return whether the next endpoint may be tried. */
@@ -323,7 +318,8 @@ static int perform_call(struct contact *contact, struct call *call)
         bool is_last = i + 1 == contact->target_count;
 
         r = attempt(contact, call);
-        if (r == 0 && !is_manager_failure(contact, call) && (is_last || !is_throttled(call)))
+        if (r == 0 && !is_manager_failure(contact, call) &&
+            (is_last || !client_is_throttled(&call->response)))
             break;
         if (!note_failure(contact, call, r) || is_last)
             return r < 0 ? err_up(r) : err_new(-EREMOTEIO);

@@ -15,7 +15,6 @@ enum {
     SILENCE_NOTICE_MS = 5000,
     SILENCE_MAX_MS = 5 * 60 * 1000,
     STATUS_OK = 200,
-    STATUS_FAILED = 500,
 };
 
 void request_set_text(json_t *object, const char *key, const char *text)
@@ -130,7 +129,7 @@ static enum poll_result poll_volume(const struct volume_ref *volume, json_t **ou
 
     body = response.body;
     *out = json_incref(json_object_get(body, "volume"));
-    if (r < 0 || response.status >= STATUS_FAILED || text_equals(error, "ThrottlingException"))
+    if (r < 0 || client_is_transient(&response))
         return POLL_NO_RESPONSE;
     return response.status == STATUS_OK || text_equals(error, "ResourceNotFoundException")
                ? POLL_READ

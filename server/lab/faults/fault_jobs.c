@@ -239,7 +239,7 @@ static json_t *call_with_retries(struct fault_job *job, call_once call, const ch
 
     for (unsigned attempt = 0;; attempt++) {
         r = call(job->jobs->daemon, attempt, action, request, &response);
-        if ((r == 0 && response.status < 500) || !may_retry(job, attempt + 1))
+        if ((r == 0 && !client_is_transient(&response)) || !may_retry(job, attempt + 1))
             break;
         json_decref(steal(response.body));
         uv_sleep(RETRY_MS);

@@ -37,7 +37,7 @@ static json_t *read_api(struct entry_search *search, const char *target, json_t 
     if (!search->is_incomplete)
         search->is_incomplete = client_call(search->api->endpoint, target, true, request,
                                             search->api->timeout_ms, &response) < 0 ||
-                                response.status >= 500;
+                                client_is_transient(&response);
     found = json_incref(json_object_get(response.body, member));
     json_decref(response.body);
     json_decref(request);

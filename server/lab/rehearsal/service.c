@@ -28,7 +28,7 @@ json_t *service_call(const struct service_api *api, const char *action, json_t *
     json_decref(request);
     if (r == 0 && response.status == 200)
         return response.body;
-    out->is_transient = r < 0 || response.status >= 500;
+    out->is_transient = r < 0 || client_is_transient(&response);
     out->text = mem_format("%s: %s", action,
                            r < 0 ? client_reason(r) : reply_text(response.body, "message"));
     json_decref(response.body);

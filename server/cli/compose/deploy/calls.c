@@ -26,11 +26,10 @@ json_t *call_send(struct deploy *deploy, const char *target, const char *tolerat
                              "an earlier response was incomplete");
     r = contact_call(deploy->contact, target, sent, CALL_TIMEOUT_MS, &response);
     deploy->was_answered |= r == 0;
-    type = text_at(response.body, "__type");
-    deploy->may_retry = deploy->was_answered && (r < 0 || response.status >= 500 ||
-                                                 text_equals(type, "ThrottlingException"));
+    deploy->may_retry = deploy->was_answered && (r < 0 || client_is_transient(&response));
     if (r == 0 && response.status == 200)
         return response.body;
+    type = text_at(response.body, "__type");
     if (!type || !tolerated || fnmatch(tolerated, type, FNM_EXTMATCH) != 0)
         project_error(deploy->project, r < 0 ? NULL : strchr(target, '.') + 1, "%s",
                       contact_problem(deploy->contact));
