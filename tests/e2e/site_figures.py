@@ -21,6 +21,15 @@ def program_of(process):
     return None if name not in PROGRAMS else f"cais {words[1]}" if name == "cais" else name
 
 
+def count_descriptors(process):
+    """A manager keeps each file of its metrics and costs open, and writes the first after an hour. Those count as files instead."""
+    targets = []
+    for link in (process / "fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):  # It was closed meanwhile.
+            targets.append(os.readlink(link))
+    return len(targets) - len({target for target in targets if target.endswith(".sets")})
+
+
 def measure_processes(machine, figures, lives):
     """Processes of one program are added up, and the life of the oldest counts as theirs. Memory is their own: HAProxy's shared cache
     of TLS sessions has a fixed size, but becomes resident as it is used."""
@@ -30,7 +39,7 @@ def measure_processes(machine, figures, lives):
             if program := program_of(process):
                 status = (process / "status").read_text()
                 found = {"memory, KiB": sum(int(re.search(rf"{name}:\s*(\d+)", status)[1]) for name in ("RssAnon", "VmSwap")),
-                         "mappings": len((process / "maps").read_text().splitlines()), "descriptors": len(os.listdir(process / "fd")),
+                         "mappings": len((process / "maps").read_text().splitlines()), "descriptors": count_descriptors(process),
                          "threads": len(os.listdir(process / "task"))}
                 started = int((process / "stat").read_text().rpartition(")")[2].split()[22 - 3])
                 for what, value in found.items():
