@@ -424,6 +424,36 @@ TEST(the_memory_of_a_task_in_a_control_group_is_limited)
     cgroup_base_fini(&base);
 }
 
+/* The agent creates a task's groups before it writes the spec that names them. Afterwards the task
+ * is adopted (0), or found as an orphan (1). */
+TEST(an_agent_that_dies_before_it_writes_the_spec_leaves_no_control_group, .rows = 2)
+{
+    struct cgroup_base base;
+    char *dirs[CGROUP_DIRS_MAX];
+    size_t count;
+
+    if (cgroup_base_find(&base, false) < 0) {
+        printf("skipped: no control groups can be made here\n");
+        ck_assert(base.dir_count == 0);
+        return;
+    }
+    ck_assert_int_eq(task_dir_create(bench.dir, id), 0);
+    ck_assert_int_eq(cgroup_create(&base, id, &(struct cgroup_limits){0}, dirs, &count), 0);
+    cgroups = true;
+    restart_agent();
+    if (_i == 0) {
+        ck_assert_int_eq(runtime->ops->adopt(runtime, id, NULL), RUNTIME_UNKNOWN);
+    } else {
+        runtime->ops->sweep(runtime, found_orphan, NULL);
+        report_free(await(STATE__TASK_STATE__TASK_STOPPED));
+    }
+    for (size_t i = 0; i < count; i++) {
+        ck_assert_msg(rmdir(dirs[i]) < 0 && errno == ENOENT, "%s is left", dirs[i]);
+        free(dirs[i]);
+    }
+    cgroup_base_fini(&base);
+}
+
 TEST(without_control_groups_the_memory_of_a_container_is_limited)
 {
     Command__TaskReport *report;

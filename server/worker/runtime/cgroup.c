@@ -262,10 +262,15 @@ static int limit_version_1(const char *cpu, const char *memory, const struct cgr
     return err_up(r);
 }
 
+static char *group_of_task(const char *base_dir, const char *task_id)
+{
+    return mem_format("%s/cais-%s", base_dir, task_id);
+}
+
 static int make_dirs(const struct cgroup_base *base, const char *task_id, char **dirs)
 {
     for (size_t i = 0; i < base->dir_count; i++) {
-        char *dir = mem_format("%s/cais-%s", base->dirs[i], task_id);
+        char *dir = group_of_task(base->dirs[i], task_id);
 
         if (mkdir(dir, 0755) < 0 && errno != EEXIST) {
             free(dir);
@@ -417,6 +422,19 @@ size_t cgroup_sweep(const struct cgroup_base *base, uint64_t older_than_s)
                 count++;
     }
     return count;
+}
+
+bool cgroup_destroy(const struct cgroup_base *base, const char *task_id)
+{
+    size_t left = 0;
+
+    for (size_t i = 0; i < base->dir_count; i++) {
+        scope(text_free) char *dir = group_of_task(base->dirs[i], task_id);
+
+        cgroup_kill(dir);
+        left += cgroup_remove(dir) < 0;
+    }
+    return left == 0;
 }
 
 int cgroup_remove(const char *dir)

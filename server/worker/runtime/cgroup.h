@@ -83,5 +83,9 @@ size_t cgroup_kill_except(const char *dir, pid_t spared_pid);
  * is briefly empty. */
 size_t cgroup_sweep(const struct cgroup_base *base, uint64_t older_than_s);
 
+/* Kill the processes in the groups that cgroup_create() made for a task, and remove the groups. For
+ * a task without a spec that names them. Returns false if a group is left; then call it again. */
+bool cgroup_destroy(const struct cgroup_base *base, const char *task_id);
+
 /* Remove a group, if it exists. Returns -EBUSY if it has processes. */
 int cgroup_remove(const char *dir);

@@ -186,8 +186,10 @@ static int process_adopt(struct runtime *runtime, const char *task_id,
     const struct supervised *task;
 
     if (access(spec, F_OK) < 0 && errno == ENOENT && !task_dir_lock_holder(path)) {
+        /* The task's start failed before its spec was written, so its groups are empty. */
+        (void)cgroup_destroy(&process->cgroups, task_id);
         (void)private_files_remove(path);
-        (void)tree_remove(path); /* The task's start failed before its spec was written. */
+        (void)tree_remove(path);
         return RUNTIME_UNKNOWN;
     }
     task = adopt_task(process, task_id, last ? last->started_ms : 0, false);
@@ -441,6 +443,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
     process->owner = (struct supervised_owner){
         .loop = loop,
         .fork_server = fork_server_new(config->dir, FORK_TIMEOUT_S),
+        .cgroups = &process->cgroups,
         .cleanup_timeout_ms = CLEANUP_TIMEOUT_MS,
         .changed = task_changed,
         .wants_tick = task_wants_tick,

@@ -470,9 +470,11 @@ static bool clean_up(struct supervised *task)
     if (has_containers(task))
         return clean_up_containers(task);
     left = process_kill_marked(marker);
-    for (size_t i = 0; task->spec && i < task->spec->n_cgroups; i++)
+    if (!task->spec)
+        return cgroup_destroy(task->owner->cgroups, task->id) && left == 0;
+    for (size_t i = 0; i < task->spec->n_cgroups; i++)
         left += cgroup_kill(task->spec->cgroups[i]);
-    for (size_t i = 0; left == 0 && task->spec && i < task->spec->n_cgroups; i++)
+    for (size_t i = 0; left == 0 && i < task->spec->n_cgroups; i++)
         left += cgroup_remove(task->spec->cgroups[i]) < 0;
     return left == 0;
 }

@@ -26,12 +26,14 @@ enum supervised_time {
 };
 
 struct fork_server;
+struct cgroup_base;
 struct supervised;
 
 /* Callbacks to the owner. Any function below may call them. */
 struct supervised_owner {
     uv_loop_t *loop;
-    struct fork_server *fork_server; /* Borrowed. */
+    struct fork_server *fork_server;   /* Borrowed. */
+    const struct cgroup_base *cgroups; /* Borrowed. */
     uint64_t cleanup_timeout_ms; /* A `cais task down` that takes longer is killed and retried. */
 
     /* Report the task's current state. The callee takes ownership of `report`. */
