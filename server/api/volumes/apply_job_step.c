@@ -169,9 +169,10 @@ static int follow_task(struct apply *a, uint64_t task_seq, uint64_t worker_seq)
 
 int jobs_follow_tasks(struct apply *a)
 {
-    int r = 0;
+    size_t copies = 0;
+    int r = txn_count(a->txn, TABLE_VOLUME_OF_WORKER, &copies);
 
-    for (size_t i = 0; i < a->changes.count && r == 0; i++) {
+    for (size_t i = 0; copies > 0 && i < a->changes.count && r == 0; i++) {
         const struct change *change = &a->changes.items[i]; /* follow_task() may move it. */
 
         if (change->kind == CHANGE_TASK && (change->task.state == STATE__TASK_STATE__TASK_RUNNING ||

@@ -13,9 +13,11 @@
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/exclusive.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/lost.h"
 #include "server/api/ecs/task/tied.h"
 #include "server/api/elbv2/task_targets.h"
+#include "server/api/kit/peek.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/policy.h"
 #include "server/api/volumes/waits.h"
@@ -207,14 +209,15 @@ static int find_cause(struct apply *a, const struct task_pair *pair, const Comma
                       struct cause *out)
 {
     const char *reason = NULL;
-    const State__Worker *worker;
+    struct outline_member reclaimed;
     int r = task_unhealthy_reason(a, pair->status, &reason);
 
     if (r == 0)
-        r = read_worker(a, pair->task->worker_seq, &worker);
+        r = table_peek_field(a->txn, &worker_table, pair->task->worker_seq, "reclaimed",
+                             &reclaimed);
     if (r < 0)
         return err_up(r);
-    if (r == 0 && worker->reclaimed)
+    if (reclaimed.value)
         *out = (struct cause){STATE__STOP_CODE__STOP_SPOT_INTERRUPTION,
                               "Your Spot Task was interrupted."};
     else
@@ -228,7 +231,7 @@ static int stop_one(struct apply *a, uint64_t task_seq, const Command__StopTasks
                     struct stopped *stopped)
 {
     struct task_pair pair = {0};
-    struct cause cause;
+    struct cause cause = {0};
     bool stop_requested = false;
     int r = task_load(a, task_seq, &pair);
 
@@ -236,7 +239,9 @@ static int stop_one(struct apply *a, uint64_t task_seq, const Command__StopTasks
         return r > 0 ? 0 : err_up(r);
     if (pair.task->service_seq != body->service_seq)
         return 0;
-    r = find_cause(a, &pair, body, &cause);
+    /* Any other task keeps the cause that it has, and may have outlived its worker's record. */
+    if (!pair.status->desired_stopped && pair.status->state != STATE__TASK_STATE__TASK_STOPPED)
+        r = find_cause(a, &pair, body, &cause);
     if (r == 0)
         r = task_ask_to_stop(a, &pair, cause.code, cause.reason, &stop_requested);
     if (r < 0)
