@@ -85,7 +85,7 @@ static char *open_upstream(void)
 }
 
 /* Return the path of a new file with the mode 0600. The caller removes and frees it. */
-static char *private_file(const char *text)
+static inline char *private_file(const char *text)
 {
     char *path = mem_string("/tmp/upstream-XXXXXX");
     int fd = mkstemp(path);
@@ -95,7 +95,7 @@ static char *private_file(const char *text)
     return path;
 }
 
-static void expect(struct reply *reply, int status, const char *substring)
+static inline void expect(struct reply *reply, int status, const char *substring)
 {
     ck_assert_msg(reply->status == status && strstr(reply->body, substring), "%d %s", reply->status,
                   reply->body);

@@ -1,6 +1,7 @@
 /* Tests for the guarantees that three manager cores give to workers and their tasks
  * (core_workers.h). */
 #include "proto/operator.pb-c.h"
+#include "server/consensus/core/core_internal.h"
 #include "storage/log.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_workers.h"
@@ -408,6 +409,48 @@ TEST(many_tasks_that_stopped_at_once_are_forgotten_soon_after_their_hour)
     run_with_workers(61000);
     ck_assert_uint_eq(tasks_in_tables(), 0);
     wall_ahead_ms = 0;
+}
+
+/* Run, and return the sum of the weights of the commands that the leader proposes. */
+static size_t run_and_weigh(uint64_t for_ms)
+{
+    size_t sum = 0;
+
+    for (uint64_t end = now_ms + for_ms; now_ms < end;) {
+        uint64_t seen = last_index();
+
+        run_with_workers(1);
+        list_each (link, &leader()->core->proposals.proposed) {
+            const struct proposal *proposal = list_entry(link, struct proposal, link);
+
+            sum += proposal->index > seen ? proposal->weight : 0;
+        }
+    }
+    return sum;
+}
+
+TEST(each_step_of_a_move_counts_towards_the_limit_of_changes_in_flight)
+{
+    Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
+
+    add_workers();
+    for (size_t i = 1; i < WORKERS; i++)
+        workers[i].silent = true;
+    run_with_workers(200);
+    register_web(leader(), 0);
+    create_service(leader(), 2);
+    request.service = "web";
+    request.has_availability_zone_rebalancing = 1;
+    request.availability_zone_rebalancing = ECS__AVAILABILITY_ZONE_REBALANCING__VALUE__ENABLED;
+    ask_ok(leader(), "UpdateService", &request);
+    run_with_workers(1000);
+    ck_assert_uint_eq(running_on(0), 2);
+
+    workers[1].silent = false;
+    /* The move, the replacement's start, the original's stop, and the reports of those two. */
+    ck_assert_uint_eq(run_and_weigh(60000), 5);
+    ck_assert_uint_eq(running_on(0), 1);
+    ck_assert_uint_eq(running_on(1), 1);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

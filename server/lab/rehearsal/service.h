@@ -38,7 +38,7 @@ struct service_tasks {
 /* An API error. All zeroes means no error. */
 struct service_refusal {
     char *text;
-    bool is_transient; /* Retrying may help: there was no leader or no response. */
+    bool is_transient; /* Retrying may help: a manager failed, throttled or did not respond. */
 };
 
 /* Call an ECS action. Takes ownership of `request`. Returns the response body, or NULL with the
