@@ -302,11 +302,13 @@ def test_a_task_over_its_memory_limit_is_killed_without_its_neighbour(tasks):
 
 
 def test_a_fork_bomb_is_contained(tasks, lab):
-    bomb = tasks.run("while sleep 600 & do :; done; exec sleep 600", memory=512)
+    """The loop is in a subshell, because a shell exits when it cannot fork."""
+    bomb = tasks.run("(while sleep 600 & do :; done); exec sleep 600", memory=512, stopTimeout=2)
     task = tasks.wait(bomb, "RUNNING")[0]
     log = lab.directory / "w1" / "tasks" / task.id / "main.stderr.log"
     wait_until("it cannot fork any more", lambda: "can't fork" in log.read_text())
-    tasks.wait(tasks.run("exit 0"), "STOPPED")
+    assert tasks.wait(tasks.run("exit 0"), "STOPPED")[0].raw["containers"][0]["exitCode"] == 0
+    assert tasks.describe(bomb)[0].status == "RUNNING"
     tasks.stop(bomb)
 
 
