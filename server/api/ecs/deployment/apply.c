@@ -209,7 +209,7 @@ static int find_cause(struct apply *a, const struct task_pair *pair, const Comma
                       struct cause *out)
 {
     const char *reason = NULL;
-    struct outline_member reclaimed;
+    struct outline_member reclaimed = {0};
     int r = task_unhealthy_reason(a, pair->status, &reason);
 
     if (r == 0)
