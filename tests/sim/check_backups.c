@@ -4,6 +4,8 @@
  *
  * L13: backups keep being recorded and copied.
  */
+#include <sys/param.h>
+
 #include "tests/sim/check_internal.h"
 
 enum {
@@ -29,6 +31,8 @@ static const char *violation_of(const struct backups *c, const struct fact *fact
                                 const struct file *file)
 {
     const struct fact *last = &c->newest;
+    /* The leader that recorded it may have a slower clock than the manager that made it. */
+    uint64_t last_ms = MAX(last->backup.due_ms, last->backup.time_ms);
 
     if (last->backup.due_ms > fact->backup.time_ms + WRONG_CLOCK_MS)
         return NULL;
@@ -36,7 +40,7 @@ static const char *violation_of(const struct backups *c, const struct fact *fact
         return "is not after the last one";
     if (!file->is_local)
         return "has no file";
-    if (fact->backup.due_ms > last->backup.time_ms + FACT_PERIOD_MS &&
+    if (fact->backup.due_ms > last_ms + FACT_PERIOD_MS &&
         check_is_undisturbed(&c->checker, last->at_us))
         return "follows a missed one";
     return NULL;

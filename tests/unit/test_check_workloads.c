@@ -15,9 +15,10 @@
 #define TRIMMED(count)      "1 LOG_TRIMMED 0 count=" #count "\n"
 
 #define FILE_OF(kind, node, id) "1 " #kind " " #node " id=" id "\n"
-#define BACKUP(us, id, due_s)                                                                      \
-#us " WRITTEN 1 id=" id "\n" #us " BACKUP 0 id=" id " due_ms=" #due_s "000 time_ms=" #due_s    \
+#define BACKUP_AT(us, id, due_s, time_s)                                                           \
+#us " WRITTEN 1 id=" id "\n" #us " BACKUP 0 id=" id " due_ms=" #due_s "000 time_ms=" #time_s   \
         "000\n"
+#define BACKUP(us, id, due_s) BACKUP_AT(us, id, due_s, due_s)
 
 #define MEASURED(us, at_s) #us " MEASURED 1 at_s=" #at_s "\n"
 #define EXPORTED(us, at_s) #us " EXPORTED 1 has_samples=1 at_s=" #at_s "\n"
@@ -54,6 +55,8 @@ static const struct history histories[] = {
     {"a backup without a file", "S22", "has no file", "1 BACKUP 0 due_ms=1\n"},
     {"a backup is missed in quiet", "S22", "follows a missed one",
      QUIET BACKUP(4, T1, 60) BACKUP(5, T2, 180)},
+    {"a leader's clock is behind the due time", NULL, "",
+     QUIET BACKUP_AT(4, T1, 60, 59) BACKUP(5, T2, 120)},
     {"the newest backup is removed", "S22", "m1 removes the newest",
      BACKUP(1, T1, 60) FILE_OF(UNLINKED, 1, T1)},
     {"the last copy is removed", "S22", "the last copy",
