@@ -231,7 +231,8 @@ TEST(a_target_that_is_behind_is_waited_for_and_then_given_up) /* Rule 12. */
     ck_assert_str_eq(buffer_text(&other->applied), "one two ");
 }
 
-TEST(a_leader_that_has_stopped_before_an_entry_hands_on)
+/* With _i == 1, a change of membership is among the entries that it cannot apply. */
+TEST(a_leader_that_has_stopped_before_an_entry_hands_on, .rows = 2)
 {
     struct server *first, *other;
 
@@ -241,6 +242,8 @@ TEST(a_leader_that_has_stopped_before_an_entry_hands_on)
     run(100);
     other = next_of(first);
     raft_node_stop_before(other->node, raft_node_last_index(other->node) + 1);
+    if (_i == 1)
+        change(demote, next_of(other)->id);
     target = other->id;
     turn(first, transfer_leadership);
     run(150);

@@ -163,7 +163,7 @@ static uint64_t best_successor(const struct raft_node *node)
 static bool may_transfer(const struct raft_node *node)
 {
     return node->term_first != 0 && node->commit_index >= node->term_first &&
-           raft_node_capacity(node) > 0 && node->configured_index >= node->configuration_index;
+           raft_node_capacity(node) > 0 && node->commit_index >= node->configuration_index;
 }
 
 int raft_node_transfer(struct raft_node *node, uint64_t id)
