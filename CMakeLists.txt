@@ -112,7 +112,7 @@ function(layer name folders)
 endfunction()
 
 layer(proto "base;proto" schema PkgConfig::JANSSON PkgConfig::PCRE2 PkgConfig::CRYPTO yaml Threads::Threads)
-layer(scheduler server/scheduler proto)
+layer(scheduler scheduler proto)
 layer(files storage/files proto)
 layer(env storage/env files proto PkgConfig::LMDB PkgConfig::CRYPTO)
 layer(storage storage env proto PkgConfig::CRYPTO PkgConfig::ZSTD Threads::Threads m)

@@ -9,7 +9,7 @@
  * the default. Which task is stopped when there are too many.
  *
  * cais:rebalance: `on` or `off`, the default. Whether tasks are moved between workers for a better
- * balance (server/scheduler/service/worker_balance.h).
+ * balance (scheduler/service/worker_balance.h).
  *
  * cais:volumes: `hold`, `prefer` or `any`. Whether a task must, should or need not run on the
  * worker that has its shared volumes. The default depends on the service

@@ -17,7 +17,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "base/rng.h"
-#include "server/scheduler/placement/place.h"
+#include "scheduler/placement/place.h"
 
 enum { CLUSTER = 1, ZONES = 3, LINES_MAX = 10000, DECISIONS_MAX = 100000 };
 

@@ -21,7 +21,7 @@
 
 #include "base/mem.h"
 #include "base/must.h"
-#include "server/scheduler/placement/place.h"
+#include "scheduler/placement/place.h"
 #include "tests/bench/size.h"
 
 enum {

@@ -17,11 +17,11 @@ HEADER = "/*\n * What it is.\n */\n#pragma once\n"
 TEST = "TEST(%s)\n{\n    %s\n}\n"
 
 TIDY = (  # path, text, what is said of it; None: nothing.
-    ("server/scheduler/a.c", "int f(void)\n{\n    return 0;\n}\n", None),
-    ("server/scheduler/a.c", "void f(char *a)\n{\n    strcpy(a, 0);\n}\n", "strcpy() is not used here"),
-    ("server/scheduler/a.c", "/* strcpy(a, b) */\nconst char *f = \"strcpy(a)\";\n", None),
-    ("server/scheduler/a.c", "int f(struct a *a)\n{\n    return a->time(0) + a.system(1);\n}\n", None),
-    ("server/scheduler/a.c", "long f(void)\n{\n    return time(0);\n}\n", "a time that was handed in"),
+    ("scheduler/a.c", "int f(void)\n{\n    return 0;\n}\n", None),
+    ("scheduler/a.c", "void f(char *a)\n{\n    strcpy(a, 0);\n}\n", "strcpy() is not used here"),
+    ("scheduler/a.c", "/* strcpy(a, b) */\nconst char *f = \"strcpy(a)\";\n", None),
+    ("scheduler/a.c", "int f(struct a *a)\n{\n    return a->time(0) + a.system(1);\n}\n", None),
+    ("scheduler/a.c", "long f(void)\n{\n    return time(0);\n}\n", "a time that was handed in"),
     ("server/net/a.c", "long f(void)\n{\n    return time(0);\n}\n", None),
     ("server/manager/a.c", "int f(void)\n{\n    return env_read(0, 0);\n}\n", "use read_stale() or read_latest()"),
     ("server/manager/a.c", "int f(void)\n{\n    return core->dispatch.connected;\n}\n", "use a function of dispatch.h"),
@@ -95,7 +95,7 @@ TIDY = (  # path, text, what is said of it; None: nothing.
 
 LAYERS = (
     ("storage/env/a.c", '#include "proto/limits.h"\n#include <lmdb.h>\n', None),
-    ("server/scheduler/a.c", '#include "storage/env/env.h"\n', "scheduler may not use storage"),
+    ("scheduler/a.c", '#include "storage/env/env.h"\n', "scheduler may not use storage"),
     ("base/a.c", '#include "proto/limits.h"\n', "base may not use proto"),
     ("server/worker/a.c", '#include "server/consensus/core/call.h"\n', "server/worker may not use server/manager"),
     ("server/worker/a.c", '#include "storage/env/env.h"\n', None),
@@ -112,7 +112,7 @@ LAYERS = (
     ("server/consensus/raft/raft_node.c", "#include <raft.h>\n", None),
     ("proto/a.c", "#include <pcre2.h>\n", "which bounds the steps"),
     ("proto/codec/pattern.c", "#include <pcre2.h>\n", None),
-    ("server/scheduler/a.c", "#include <time.h>\n", "is pure"),
+    ("scheduler/a.c", "#include <time.h>\n", "is pure"),
     ("proto/a.c", "#include <uv.h>\n", "may not include <uv.h>"),
     ("storage/a.c", "#include <microhttpd.h>\n", "may not include <microhttpd.h>"),
     ("storage/a.c", '#include "env.h"\n', "names its layer"),
@@ -244,7 +244,7 @@ class Lint(unittest.TestCase):
     def test_every_banned_call_is_noticed(self):
         for name in tidy.BANNED:
             with self.subTest(name=name):
-                heard = complaints_of(tidy, "server/scheduler/a.c", f"int f(void)\n{{\n    return {name}(0);\n}}\n")
+                heard = complaints_of(tidy, "scheduler/a.c", f"int f(void)\n{{\n    return {name}(0);\n}}\n")
                 self.assertIn(f"{name}() is not used here", heard)
 
 

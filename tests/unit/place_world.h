@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "server/scheduler/placement/place.h"
+#include "scheduler/placement/place.h"
 
 #define PLACE_CLUSTER 1u
 

@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
-#include "server/scheduler/schedule.h"
+#include "scheduler/schedule.h"
 
 #define WORLD_CLUSTER   1u
 #define WORLD_WORKERS   16u

@@ -1,5 +1,5 @@
 /* Test that avoided and impaired workers are used last, but never block a service. */
-#include "server/scheduler/placement/place.h"
+#include "scheduler/placement/place.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 

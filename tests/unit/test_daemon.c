@@ -2,7 +2,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "server/scheduler/placement/place.h"
+#include "scheduler/placement/place.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 

@@ -1,7 +1,7 @@
 #include <check.h>
 
 #include "base/rng.h"
-#include "server/scheduler/view/dense_map.h"
+#include "scheduler/view/dense_map.h"
 #include "tests/unit/cases.h"
 
 enum { SEQS = 200 };

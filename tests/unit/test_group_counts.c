@@ -1,7 +1,7 @@
 #include <check.h>
 
 #include "base/rng.h"
-#include "server/scheduler/view/view_internal.h"
+#include "scheduler/view/view_internal.h"
 #include "tests/unit/cases.h"
 
 enum { WORKERS = 70, STEPS = 2000 };

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/scheduler/placement/place.h"
-#include "server/scheduler/view/expression.h"
-#include "server/scheduler/view/textmap.h"
+#include "scheduler/placement/place.h"
+#include "scheduler/view/expression.h"
+#include "scheduler/view/textmap.h"
 #include "tests/unit/cases.h"
 
 enum { WORKERS = 4, CLUSTER = 1, SERVICE = 9 };

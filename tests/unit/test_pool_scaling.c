@@ -2,7 +2,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "server/scheduler/placement/pool_scaling.h"
+#include "scheduler/placement/pool_scaling.h"
 #include "tests/unit/cases.h"
 
 enum {

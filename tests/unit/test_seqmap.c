@@ -2,7 +2,7 @@
 #include <stdbool.h>
 
 #include "base/rng.h"
-#include "server/scheduler/view/seqmap.h"
+#include "scheduler/view/seqmap.h"
 #include "tests/unit/cases.h"
 
 enum { SEQS = 500 };

@@ -2,8 +2,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "server/scheduler/placement/place.h"
-#include "server/scheduler/placement/pool_reservation.h"
+#include "scheduler/placement/place.h"
+#include "scheduler/placement/pool_reservation.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 

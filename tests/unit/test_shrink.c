@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "server/scheduler/schedule.h"
+#include "scheduler/schedule.h"
 #include "tests/unit/cases.h"
 
 /* Workers 1 and 2 are in zone a, 3 and 4 in b. A task is written as its worker and its phase, r for

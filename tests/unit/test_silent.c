@@ -1,6 +1,6 @@
 /* Test services that wait longer for silent workers, and services that choose which tasks stop
  * first. */
-#include "server/scheduler/view/silent_workers.h"
+#include "scheduler/view/silent_workers.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 

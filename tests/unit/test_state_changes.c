@@ -3,8 +3,8 @@
 #include <inttypes.h>
 
 #include "proto/task/task_state.h"
+#include "scheduler/service/event_text.h"
 #include "server/api/state/state_changes_internal.h"
-#include "server/scheduler/service/event_text.h"
 #include "storage/record.h"
 #include "tests/unit/apply_world.h"
 

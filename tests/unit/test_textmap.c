@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/rng.h"
-#include "server/scheduler/view/textmap.h"
+#include "scheduler/view/textmap.h"
 #include "tests/unit/cases.h"
 
 enum { KEYS = 300, STEPS = 20000 };

@@ -1,5 +1,5 @@
 /* Test target tracking, one measurement at a time. */
-#include "server/scheduler/service/target_tracking.h"
+#include "scheduler/service/target_tracking.h"
 #include "tests/unit/cases.h"
 
 static const struct track_rules rules = {.out_after_ms = 30000, .in_after_ms = 300000};

@@ -1,5 +1,5 @@
 /* Test which unhealthy tasks are replaced, how many, and when. */
-#include "server/scheduler/service/unhealthy.h"
+#include "scheduler/service/unhealthy.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 

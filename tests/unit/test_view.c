@@ -1,8 +1,8 @@
 #include <check.h>
 
-#include "server/scheduler/plan.h"
-#include "server/scheduler/schedule.h"
-#include "server/scheduler/view/view.h"
+#include "scheduler/plan.h"
+#include "scheduler/schedule.h"
+#include "scheduler/view/view.h"
 #include "tests/unit/cases.h"
 
 static struct view *view;

@@ -1,6 +1,6 @@
 /* Test how a deployment's configuration shifts traffic. */
+#include "scheduler/service/traffic_shift.h"
 #include "server/manager/planning/view_shift.h"
-#include "server/scheduler/service/traffic_shift.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/worker_bench.h"
 

@@ -10,6 +10,7 @@
 #include "base/rng.h"
 #include "proto/limits/consensus.h"
 #include "proto/limits/names.h"
+#include "scheduler/view/view.h"
 #include "server/api/state/apply.h"
 #include "server/consensus/core/calls.h"
 #include "server/consensus/core/core.h"
@@ -31,7 +32,6 @@
 #include "server/manager/dispatch/dispatch.h"
 #include "server/manager/planning/planning.h"
 #include "server/manager/planning/view_feed.h"
-#include "server/scheduler/view/view.h"
 
 struct snapshot_fetch;
 

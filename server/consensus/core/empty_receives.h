@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "server/scheduler/view/textmap.h"
+#include "scheduler/view/textmap.h"
 
 struct empty_receive_count {
     uint64_t count;

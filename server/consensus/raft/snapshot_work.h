@@ -7,9 +7,9 @@
 
 #include <stdint.h>
 
+#include "scheduler/view/view.h"
 #include "server/consensus/core/core_work.h"
 #include "server/manager/planning/view_feed.h"
-#include "server/scheduler/view/view.h"
 #include "storage/snapshot.h"
 
 enum snapshot_step {

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "base/list.h"
-#include "server/scheduler/view/seqmap.h"
+#include "scheduler/view/seqmap.h"
 
 struct change;
 struct dispatch;

@@ -6,10 +6,10 @@
 #include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/prefetch.pb-c.h"
+#include "scheduler/placement/fit.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 #include "server/manager/dispatch/assignments.h"
-#include "server/scheduler/placement/fit.h"
 
 /* ---- an order */
 

@@ -5,11 +5,11 @@
  */
 #pragma once
 
+#include "scheduler/view/textmap.h"
 #include "server/manager/detection/liveness.h"
 #include "server/manager/dispatch/losses.h"
 #include "server/manager/dispatch/pending_orders.h"
 #include "server/manager/dispatch/rpc.h"
-#include "server/scheduler/view/textmap.h"
 
 struct txn;
 

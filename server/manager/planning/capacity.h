@@ -4,7 +4,7 @@
 #pragma once
 
 #include "proto/task/provider.h"
-#include "server/scheduler/view/view.h"
+#include "scheduler/view/view.h"
 #include "storage/env/env.h"
 
 /* A zeroed struct means any worker except Fargate's. */

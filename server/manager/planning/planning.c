@@ -7,9 +7,9 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "proto/codec/message.h"
+#include "scheduler/schedule.h"
 #include "server/manager/dispatch/worker_timeouts.h"
 #include "server/manager/planning/planning.h"
-#include "server/scheduler/schedule.h"
 
 enum {
     SCHEDULE_BUDGET = 2048,

@@ -8,8 +8,8 @@
 #include <stdbool.h>
 
 #include "proto/limits/names.h"
-#include "server/scheduler/placement/pool_reservation.h"
-#include "server/scheduler/placement/pool_scaling.h"
+#include "scheduler/placement/pool_reservation.h"
+#include "scheduler/placement/pool_scaling.h"
 
 struct core;
 

@@ -11,13 +11,13 @@
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/task/task_override.h"
+#include "scheduler/placement/place.h"
 #include "server/api/command_build.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/policy.h"
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/planning.h"
 #include "server/manager/planning/task_needs.h"
-#include "server/scheduler/placement/place.h"
 
 /* Find the revision that a RunTask names. *out stays NULL if there is none; apply reports that. */
 static int find_definition(struct planning *planning, const char *text, State__TaskDefinition **out)

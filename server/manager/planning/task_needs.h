@@ -5,8 +5,8 @@
 #pragma once
 
 #include "proto/state.pb-c.h"
+#include "scheduler/view/view.h"
 #include "server/api/ec2/interfaces/vpc_choice.h"
-#include "server/scheduler/view/view.h"
 
 /* The constraints and strategies of a service or RunTask. The definition has further
  * constraints. */

@@ -179,7 +179,7 @@ static uint64_t healthy_ms(const struct health_report *report, const struct feed
 
 /* Put the task's reported health into the view. Without load balancers an unhealthy task is
  * replaced immediately; otherwise the scheduler chooses when
- * (server/scheduler/service/unhealthy.h). */
+ * (scheduler/service/unhealthy.h). */
 static void set_health(struct view_task *put, struct health_report *report,
                        const struct feed_time *time)
 {

@@ -6,8 +6,8 @@
 
 #include <stdint.h>
 
+#include "scheduler/view/view.h"
 #include "server/api/state/apply.h"
-#include "server/scheduler/view/view.h"
 
 /* A task without health checks is healthy once it has been RUNNING for healthy_after_ms. now_ms is
  * wall-clock time. */

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "proto/state.pb-c.h"
-#include "server/scheduler/view/view.h"
+#include "scheduler/view/view.h"
 
 struct txn;
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "proto/state.pb-c.h"
-#include "server/scheduler/view/view.h"
+#include "scheduler/view/view.h"
 
 /* The record must have a shift. Release `out` with view_shift_fini(). */
 void view_shift_of(const State__ServiceDeployment *record, struct view_shift *out);

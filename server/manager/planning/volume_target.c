@@ -2,10 +2,10 @@
  * MoveVolume and RestoreVolume: checks or chooses the target by the current view, before the
  * command is proposed. Apply has no view, so it cannot tell whether the volume's tasks could run.
  */
+#include "scheduler/placement/fit.h"
 #include "server/api/render.h"
 #include "server/api/volumes/job_draft.h"
 #include "server/manager/planning/planning.h"
-#include "server/scheduler/placement/fit.h"
 
 static char *reason_text(const struct fit_result *fit)
 {

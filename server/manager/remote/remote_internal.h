@@ -7,13 +7,13 @@
 #include "base/list.h"
 #include "proto/ask.pb-c.h"
 #include "proto/worker.pb-c.h"
+#include "scheduler/view/textmap.h"
 #include "server/consensus/members/member.h"
 #include "server/machine_checks/machine_job.h"
 #include "server/manager/dispatch/watch_server.h"
 #include "server/manager/remote/reboot_lock.h"
 #include "server/manager/remote/remote_sessions.h"
 #include "server/net/grpc/frame.h"
-#include "server/scheduler/view/textmap.h"
 
 enum remote_state { READING_REQUEST, WAITING, CONNECTED };
 

@@ -8,8 +8,8 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "proto/codec/unpacking.h"
+#include "scheduler/view/textmap.h"
 #include "server/manager/remote/usage_internal.h"
-#include "server/scheduler/view/textmap.h"
 
 enum { KIB = 1024 };
 

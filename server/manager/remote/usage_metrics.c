@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "scheduler/view/textmap.h"
 #include "server/manager/features/prometheus/exposition.h"
 #include "server/manager/remote/usage_internal.h"
-#include "server/scheduler/view/textmap.h"
 
 enum { NAME_BYTES = 600 };
 

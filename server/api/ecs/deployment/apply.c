@@ -307,7 +307,7 @@ static int finish_draining(struct apply *a, struct loaded *service)
     return err_up(service_set_status(a, service, STATE__SERVICE_STATUS__SERVICE_INACTIVE));
 }
 
-/* The command carries the scheduler's events only as text (server/scheduler/service/event_text.c).
+/* The command carries the scheduler's events only as text (scheduler/service/event_text.c).
  */
 static int add_scheduler_event(struct apply *a, struct loaded *service, const char *id,
                                const char *message)

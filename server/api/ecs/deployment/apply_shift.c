@@ -1,6 +1,6 @@
 /*
  * Traffic-shifting deployments: writes the scheduler's decisions
- * (server/scheduler/service/traffic_shift.h) and users' ContinueServiceDeployment actions into the
+ * (scheduler/service/traffic_shift.h) and users' ContinueServiceDeployment actions into the
  * service deployment's record.
  *
  * A rollback works like any other (apply_rollout.c): the source becomes the primary deployment

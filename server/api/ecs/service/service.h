@@ -52,7 +52,7 @@ static inline uint32_t task_set_desired(uint32_t service_desired, uint32_t scale
 }
 
 /* Return a deployment's runningCount. A steady service's surplus are spare tasks on a flapping
- * worker (server/scheduler/service/absent.h). They do not count, so that waiters see it as stable.
+ * worker (scheduler/service/absent.h). They do not count, so that waiters see it as stable.
  */
 static inline uint32_t deployment_running_count(const State__Service *service,
                                                 const State__Deployment *deployment,

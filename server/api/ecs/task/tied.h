@@ -1,6 +1,6 @@
 /*
  * The rules of apply for tasks with shared volumes, and for members. They do nothing below
- * LEVEL_VOLUMES. The scheduler's side is server/scheduler/service/tied.h.
+ * LEVEL_VOLUMES. The scheduler's side is scheduler/service/tied.h.
  */
 #pragma once
 

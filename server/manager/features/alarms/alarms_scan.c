@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/codec/message.h"
-#include "server/scheduler/view/textmap.h"
+#include "scheduler/view/textmap.h"
 
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/alarms/text.h"

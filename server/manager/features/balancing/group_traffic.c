@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/must.h"
 #include "proto/balancing/measurements.h"
-#include "server/scheduler/view/seqmap.h"
+#include "scheduler/view/seqmap.h"
 
 #define MINUTE_MS 60000.0
 

@@ -1,6 +1,6 @@
 /*
  * Managed scaling of capacity providers. While this manager leads, it evaluates their pools every
- * few seconds and executes the decisions of server/scheduler/placement/pool_scaling.h.
+ * few seconds and executes the decisions of scheduler/placement/pool_scaling.h.
  *
  * A machine is removed in three steps: its worker is drained and marked in the log, the operator's
  * command removes it, and the worker is deregistered. A new leader finds the mark and runs the

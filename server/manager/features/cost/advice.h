@@ -6,8 +6,8 @@
  */
 #pragma once
 
+#include "scheduler/view/textmap.h"
 #include "server/manager/features/cost/usage_store.h"
-#include "server/scheduler/view/textmap.h"
 
 /* All zeroes is an empty adviser. */
 struct adviser {

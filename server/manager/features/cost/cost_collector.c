@@ -9,14 +9,14 @@
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "proto/task/quantity.h"
+#include "scheduler/view/seqmap.h"
+#include "scheduler/view/textmap.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/render.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/cost/usage_store.h"
 #include "server/manager/remote/usage_internal.h"
-#include "server/scheduler/view/seqmap.h"
-#include "server/scheduler/view/textmap.h"
 
 #define SERVICE_GROUP "service:"
 

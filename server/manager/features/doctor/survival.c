@@ -1,9 +1,9 @@
 #include "server/manager/features/doctor/survival.h"
 
+#include "scheduler/service/what_if.h"
 #include "server/api/hooks.h"
 #include "server/api/operator/doctor/api.h"
 #include "server/manager/planning/view_feed.h"
-#include "server/scheduler/service/what_if.h"
 #include "server/system/clock.h"
 
 struct survival {

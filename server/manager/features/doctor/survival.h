@@ -1,6 +1,6 @@
 /*
  * Finds the services that cannot be placed now, and those that would not survive the loss of each
- * zone, by running the scheduler on copies of its view (server/scheduler/service/what_if.h).
+ * zone, by running the scheduler on copies of its view (scheduler/service/what_if.h).
  */
 #pragma once
 

@@ -11,11 +11,11 @@
 #include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "scheduler/view/textmap.h"
 #include "server/api/cloudwatch/put.h"
 #include "server/api/logs/metric_filter.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/logs/counted.h"
-#include "server/scheduler/view/textmap.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 

@@ -3,9 +3,9 @@
  */
 #pragma once
 
+#include "scheduler/view/textmap.h"
 #include "server/manager/features/metrics/enhanced.h"
 #include "server/manager/remote/usage_internal.h"
-#include "server/scheduler/view/textmap.h"
 
 enum enhanced_column {
     COLUMN_CPU_UTILIZED,

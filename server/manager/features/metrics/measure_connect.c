@@ -8,11 +8,11 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "proto/task/service_connect.h"
+#include "scheduler/view/textmap.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/metrics/measure.h"
 #include "server/manager/remote/usage_internal.h"
-#include "server/scheduler/view/textmap.h"
 
 enum {
     CLASSES = 4,

@@ -6,13 +6,13 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "proto/task/quantity.h"
+#include "scheduler/view/textmap.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/metrics/measure.h"
 #include "server/manager/features/metrics/metrics.h"
 #include "server/manager/remote/usage_internal.h"
-#include "server/scheduler/view/textmap.h"
 
 #define ECS "AWS/ECS"
 

@@ -7,10 +7,10 @@
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "proto/codec/message.h"
+#include "scheduler/view/textmap.h"
 #include "server/api/render.h"
 #include "server/manager/features/metrics/broadcast.h"
 #include "server/manager/features/metrics/metric_answers.h"
-#include "server/scheduler/view/textmap.h"
 
 enum {
     DATA_MAX = 1000,    /* Per request. */

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "base/bytes.h"
-#include "server/scheduler/view/textmap.h"
+#include "scheduler/view/textmap.h"
 #include "storage/metrics/set.h"
 
 /* Set `job` and `at_ms`, and zero the rest. */

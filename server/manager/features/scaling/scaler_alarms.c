@@ -8,13 +8,13 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "proto/codec/message.h"
+#include "scheduler/view/textmap.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/application_autoscaling/steps.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/render.h"
 #include "server/manager/features/alarms/alarm_points.h"
-#include "server/scheduler/view/textmap.h"
 
 enum {
     COOLDOWN_S = 300,  /* Application Auto Scaling's default for ECS services. */

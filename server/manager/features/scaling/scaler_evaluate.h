@@ -1,7 +1,7 @@
 /*
  * Evaluates all scaled services once and decides what to change. The inputs are their usage
  * (remote/usage.h), their requests (balancing/group_traffic.h), their target tracking policies
- * (server/scheduler/service/target_tracking.h), alarms (scaler_alarms.h) and their queues
+ * (scheduler/service/target_tracking.h), alarms (scaler_alarms.h) and their queues
  * (scaler_backlog.h). If several policies request a count, the largest wins.
  *
  * Usage is a share of what a service's tasks reserve, as in ECS's metrics; 1,024 CPU units are one
@@ -14,9 +14,9 @@
 
 #include "base/scope.h"
 #include "proto/command.pb-c.h"
+#include "scheduler/service/target_tracking.h"
 #include "server/manager/features/balancing/group_traffic.h"
 #include "server/manager/remote/usage.h"
-#include "server/scheduler/service/target_tracking.h"
 
 struct scale_memory; /* Earlier measurements. */
 

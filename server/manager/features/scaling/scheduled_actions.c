@@ -7,10 +7,10 @@
 #include "base/mem.h"
 #include "proto/cron/schedule.h"
 #include "proto/cron/time_zone_file.h"
+#include "scheduler/view/textmap.h"
 #include "server/api/application_autoscaling/tables.h"
 #include "server/api/render.h"
 #include "server/consensus/core/visibility.h"
-#include "server/scheduler/view/textmap.h"
 #include "server/system/log.h"
 
 enum { SECOND_MS = 1000 };

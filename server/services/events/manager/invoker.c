@@ -4,8 +4,8 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
-#include "server/scheduler/view/seqmap.h"
-#include "server/scheduler/view/textmap.h"
+#include "scheduler/view/seqmap.h"
+#include "scheduler/view/textmap.h"
 
 enum {
     SECOND_MS = 1000,

@@ -164,7 +164,7 @@ static int build_instance(struct builder *builder)
 }
 
 /* Derive ECS's reason for a placement failure from the text of the service event
- * (server/scheduler/service/event_text.c). The caller frees the result. */
+ * (scheduler/service/event_text.c). The caller frees the result. */
 static char *unplaced_reason(const char *text)
 {
     static const struct {

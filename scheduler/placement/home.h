@@ -1,0 +1,31 @@
+/*
+ * Places tasks on the workers that have their shared volumes (docs/reference/volumes.md).
+ *
+ * With `hold`, all tasks go to one worker, their *home*, or wait for it. With `prefer`, each worker
+ * that has a copy gets one task of the deployment, and the other tasks are placed as usual, so that
+ * a service with many tasks is still spread.
+ */
+#pragma once
+
+#include "scheduler/placement/place_group.h"
+
+struct home {
+    struct worker *worker; /* NULL: the volumes have no copy yet, or `is_blocked`. */
+    bool is_blocked;       /* No task can start now, for the reason in `wait`. */
+    struct view_wait wait; /* Borrows the volume's name from the view. */
+};
+
+/* Find the home of a held task of the group. Whether it has capacity is not checked. */
+struct home home_find(const struct view *view, const struct place_group *group);
+
+/* Place as many of the group's tasks on this worker as fit. */
+void home_place(struct view *view, const struct place_group *group, const struct shares *shares,
+                struct worker *worker, struct place_result *out);
+
+/* Like place_by_shares(), but use the workers that have a copy first. Tasks are neither placed nor
+ * counted as unplaced while the service's own stopping task keeps them from such a worker. */
+void home_place_preferring(struct view *view, const struct place_group *group,
+                           const struct shares *shares, struct place_result *out);
+
+/* Return whether one of the service's tasks on the worker is stopping. `service` may be NULL. */
+bool home_is_being_freed(const struct worker *worker, const struct service *service);
