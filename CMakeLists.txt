@@ -4,9 +4,9 @@ project(cais VERSION 0.4.0 LANGUAGES C)
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_EXTENSIONS ON) # Linux, GNU C: cleanup, pidfd, signalfd.
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-include(cmake/options.cmake)
-include(cmake/precompiled.cmake)
-include(cmake/unity.cmake)
+include(deploy/cmake/options.cmake)
+include(deploy/cmake/precompiled.cmake)
+include(deploy/cmake/unity.cmake)
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
@@ -71,9 +71,9 @@ foreach(file ${SCHEMA_FILES})
 endforeach()
 add_custom_command(
     OUTPUT ${SCHEMA_SOURCES} ${SCHEMA_HEADERS}
-    COMMAND python3 -B ${PROJECT_SOURCE_DIR}/cmake/schema.py ${PROTOC_C} ${PROJECT_BINARY_DIR}/generated/proto
+    COMMAND python3 -B ${PROJECT_SOURCE_DIR}/deploy/cmake/schema.py ${PROTOC_C} ${PROJECT_BINARY_DIR}/generated/proto
             -I ${PROJECT_SOURCE_DIR}/proto -I ${PROJECT_SOURCE_DIR}/proto/aws ${SCHEMA_NAMES}
-    DEPENDS ${SCHEMA_FILES} ${PROJECT_SOURCE_DIR}/cmake/schema.py
+    DEPENDS ${SCHEMA_FILES} ${PROJECT_SOURCE_DIR}/deploy/cmake/schema.py
     COMMENT "Generating the schema"
     VERBATIM)
 # As one file, because most of them include the same large headers.
@@ -84,8 +84,8 @@ set_source_files_properties(${SCHEMA_SOURCES} PROPERTIES HEADER_FILE_ONLY ON)
 set(level_rows ${PROJECT_BINARY_DIR}/generated/proto/level_rows.h)
 add_custom_command(
     OUTPUT ${level_rows}
-    COMMAND python3 -B ${PROJECT_SOURCE_DIR}/cmake/levels.py ${PROJECT_SOURCE_DIR} ${level_rows}
-    DEPENDS ${SCHEMA_FILES} ${PROJECT_SOURCE_DIR}/proto/released.txt ${PROJECT_SOURCE_DIR}/cmake/levels.py
+    COMMAND python3 -B ${PROJECT_SOURCE_DIR}/deploy/cmake/levels.py ${PROJECT_SOURCE_DIR} ${level_rows}
+    DEPENDS ${SCHEMA_FILES} ${PROJECT_SOURCE_DIR}/proto/released.txt ${PROJECT_SOURCE_DIR}/deploy/cmake/levels.py
     COMMENT "Generating the levels of commands"
     VERBATIM)
 add_library(schema STATIC ${PROJECT_BINARY_DIR}/generated/schema.c ${SCHEMA_SOURCES} ${level_rows})
@@ -101,7 +101,7 @@ function(layer name folders)
     if(name STREQUAL storage) # env and files are separate layers, because workers use only those.
         list(FILTER sources EXCLUDE REGEX "/storage/(env|files)/")
     endif()
-    list(FILTER sources EXCLUDE REGEX "/disks_clocks/preload/") # A separate library: cmake/preload.cmake.
+    list(FILTER sources EXCLUDE REGEX "/disks_clocks/preload/") # A separate library: deploy/cmake/preload.cmake.
     if(sources)
         add_library(${name} STATIC ${sources})
         target_link_libraries(${name} PUBLIC ${ARGN} PRIVATE house)
@@ -127,9 +127,9 @@ layer(worker server/worker machine_checks net encryption system env proto PkgCon
 layer(cli server/cli net system api storage proto PkgConfig::UV PkgConfig::ARCHIVE)
 target_compile_options(cli PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>) # It waits for managers; -O2 takes twice as long to compile.
 layer(lab server/lab worker cli net system proto PkgConfig::UV PkgConfig::MICROHTTPD)
-include(cmake/console.cmake)
-include(cmake/preload.cmake)
-include(cmake/scripts.cmake)
+include(deploy/cmake/console.cmake)
+include(deploy/cmake/preload.cmake)
+include(deploy/cmake/scripts.cmake)
 layer(setup server/setup manager worker lab cli)
 
 precompiled(schema_precompiled)
@@ -148,11 +148,11 @@ set(layers proto scheduler files env storage policy api system encryption net ma
 if(EXISTS ${PROJECT_SOURCE_DIR}/server/main.c)
     set(version ${PROJECT_BINARY_DIR}/generated/version.c)
     add_custom_target(version BYPRODUCTS ${version} COMMENT "Reading the version"
-        COMMAND ${CMAKE_COMMAND} -DOUTPUT=${version} -P ${PROJECT_SOURCE_DIR}/cmake/version.cmake VERBATIM)
+        COMMAND ${CMAKE_COMMAND} -DOUTPUT=${version} -P ${PROJECT_SOURCE_DIR}/deploy/cmake/version.cmake VERBATIM)
     add_executable(cais server/main.c ${version})
     target_link_libraries(cais PRIVATE setup manager worker lab cli house ${ALLOCATOR})
     set_target_properties(cais PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
-    include(cmake/install.cmake)
+    include(deploy/cmake/install.cmake)
 endif()
 
 enable_testing()

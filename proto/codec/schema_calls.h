@@ -1,7 +1,7 @@
 /*
- * What protobuf-c's per-message functions, such as ecs__task__pack(), expand to (cmake/schema.py).
- * As in the originals, the compiler checks the type of the message and the call checks its
- * descriptor. They are macros, so their address cannot be taken.
+ * What protobuf-c's per-message functions, such as ecs__task__pack(), expand to
+ * (deploy/cmake/schema.py). As in the originals, the compiler checks the type of the message and
+ * the call checks its descriptor. They are macros, so their address cannot be taken.
  */
 #pragma once
 

@@ -37,7 +37,7 @@ def play(system, name, directory):
     file = shutil.copytree(GALLERY, directory / "gallery") / f"{name}.lab"
     file.write_text(without_deadlines(file.read_text()))
     done = subprocess.run([CAIS, "lab", "run", "--json-file", directory / "report.json", file], stdin=subprocess.DEVNULL,
-                          timeout=8 * HANG_S, env={**os.environ, "TMPDIR": str(directory), "PATH": PATH, "PYTHONPATH": str(ROOT / "python")})
+                          timeout=8 * HANG_S, env={**os.environ, "TMPDIR": str(directory), "PATH": PATH, "PYTHONPATH": str(ROOT / "server/lab/python")})
     assert processes_naming(str(directory)) == []
     return done.returncode, json.loads((directory / "report.json").read_text())["scenarios"][0]
 

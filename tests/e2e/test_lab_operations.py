@@ -11,7 +11,7 @@ import pytest
 from harness import CAIS, HANG_S, ROOT, without_deadlines
 
 LAB = ("--managers", "1", "--zones", "2", "--workers", "2", "--runtime", "process")
-ENVIRONMENT = {**os.environ, "PYTHONPATH": str(ROOT / "python"), "PYTHONDONTWRITEBYTECODE": "1"}
+ENVIRONMENT = {**os.environ, "PYTHONPATH": str(ROOT / "server/lab/python"), "PYTHONDONTWRITEBYTECODE": "1"}
 
 # The store forgets everything once the file `forget` appears.
 CLIENT = """import os

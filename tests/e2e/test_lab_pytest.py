@@ -37,7 +37,7 @@ class Project:
     def __init__(self, home):
         self.home, self.labs = home, home / "labs"
         self.labs.mkdir()
-        subprocess.run([sys.executable, ROOT / "cmake/python_package.py", "cais 1.2.3~4+g5", "/usr", home, home], check=True)
+        subprocess.run([sys.executable, ROOT / "deploy/cmake/python_package.py", "cais 1.2.3~4+g5", "/usr", home, home], check=True)
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")} | {
             "CAIS": str(CAIS), "TMPDIR": str(self.labs), "HOME": str(home), "PYTHONPATH": f"{home}/lib/python3/dist-packages"}
 

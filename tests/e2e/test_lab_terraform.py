@@ -10,7 +10,7 @@ import pytest
 import terraform
 from harness import CAIS, HANG_S, ROOT, paths_below
 
-sys.path.append(str(ROOT / "python"))
+sys.path.append(str(ROOT / "server/lab/python"))
 from cais_lab import Lab, StatementFailed  # noqa: E402
 
 pytestmark = pytest.mark.slow

@@ -34,7 +34,7 @@ TIDY = (  # path, text, what is said of it; None: nothing.
     ("server/console/a.js", "const keeper = 1;\n", '"keeper" is retired'),
     ("tests/sim/a.c", "int story_count;\n", '"story" is retired'),
     ("proto/a.proto", "string verb = 1; // Enciphered.\n", '"Enciphered" is retired'),
-    ("python/a.py", "keeper = 1\n", '"keeper" is retired'),
+    ("server/lab/python/a.py", "keeper = 1\n", '"keeper" is retired'),
     ("tests/e2e/a.py", "lab.verb()\n", '"verb" is retired'),
     ("tests/e2e/a.py", 'run("--decipher", CAIS_PATIENCE=2)["enciphered"]\n', None),
     ("tests/released/a.py", "lab.verb()\n", None),

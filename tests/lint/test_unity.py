@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""cmake/unity.py combines files only if they mean the same together as alone."""
+"""deploy/cmake/unity.py combines files only if they mean the same together as alone."""
 import pathlib
 import subprocess
 import sys

@@ -382,7 +382,7 @@ def retired_words(path, text):
         words = blank(r"\bverb\b", blank(RELEASED_NAME, text))  # A member of the lab's JSON.
     elif path.startswith("proto/") and path.endswith(".proto"):  # Only comments, because the names are released.
         words = blank(r'"[^"\n]*"|`[^`\n]*`', "\n".join(line.partition("//")[2] for line in text.split("\n")))
-    elif path.startswith(("tests/", "python/", "deploy/")) and not path.startswith("tests/released/"):
+    elif path.startswith(("tests/", "server/lab/python/", "deploy/")) and not path.startswith("tests/released/"):
         words = text
     else:
         return

@@ -1,5 +1,5 @@
 # Adds today's unity build to the CMakeLists.txt of a released version.
-include(${CMAKE_CURRENT_LIST_DIR}/../../cmake/unity.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/../../deploy/cmake/unity.cmake)
 
 function(unity_of_layers)
     set(layers "")

@@ -10,7 +10,7 @@
 #include "server/lab/disks_clocks/defect_table.h"
 #include "server/lab/layout.h"
 
-/* The library's contents, which cmake/preload.cmake links into the program. */
+/* The library's contents, which deploy/cmake/preload.cmake links into the program. */
 extern const struct bytes defect_library;
 
 struct defect_files {

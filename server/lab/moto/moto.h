@@ -18,5 +18,5 @@ int moto_open(uv_loop_t *loop, const char *dir, const char *account, struct moto
 /* Kill the server. Accepts NULL. */
 void moto_close(struct moto *moto);
 
-/* The texts of adapter.py and cloudfront.py (cmake/scripts.cmake). */
+/* The texts of adapter.py and cloudfront.py (deploy/cmake/scripts.cmake). */
 extern const char moto_adapter_py[], moto_cloudfront_py[];

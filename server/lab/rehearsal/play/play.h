@@ -121,7 +121,7 @@ json_t *play_variables(struct rehearsal *rehearsal);
 
 /* ---- play_tools.c */
 
-/* The text of terraform.sh (cmake/scripts.cmake). */
+/* The text of terraform.sh (deploy/cmake/scripts.cmake). */
 extern const char terraform_sh[];
 
 /* Return CLUSTER/NAME of the service that `name` means (service.h), assuming `default` if no

@@ -1,5 +1,5 @@
 /*
- * The console's files, embedded in the program. cmake/embed.cmake generates the array.
+ * The console's files, embedded in the program. deploy/cmake/embed.cmake generates the array.
  */
 #pragma once
 

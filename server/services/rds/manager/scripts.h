@@ -17,7 +17,7 @@
 #define DB_DONE_PATH   "/tmp/done"   /* Exists once create or erase has finished. */
 
 /* The .sh files of this folder, without empty lines and lines of comment
- * (cmake/embed_scripts.cmake). They repeat the paths above. */
+ * (deploy/cmake/embed_scripts.cmake). They repeat the paths above. */
 extern const char db_common_sh[], db_class_sh[], db_postgres_sh[], db_mysql_sh[];
 extern const char db_member_sh[], db_member_engine_sh[], db_member_jobs_sh[], db_member_log_sh[];
 extern const char db_adopt_sh[], db_archive_sh[], db_replay_sh[];

@@ -8,7 +8,7 @@ endforeach()
 execute_process(COMMAND python3 -B "${source}/deploy/manual" ${program} "${made}/share" COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND ${program} --version OUTPUT_VARIABLE version COMMAND_ERROR_IS_FATAL ANY)
 find_program(python python3 HINTS /usr/bin REQUIRED) # The system's version names the directory.
-execute_process(COMMAND ${python} -B "${source}/cmake/python_package.py" "${version}" "${CMAKE_INSTALL_PREFIX}"
+execute_process(COMMAND ${python} -B "${source}/deploy/cmake/python_package.py" "${version}" "${CMAKE_INSTALL_PREFIX}"
     "${made}/share/cais" "${made}" COMMAND_ERROR_IS_FATAL ANY)
 file(INSTALL "${made}/lib/" DESTINATION "${CMAKE_INSTALL_PREFIX}/lib" MESSAGE_NEVER)
 file(INSTALL "${made}/share/" DESTINATION "${datadir}" MESSAGE_NEVER)

@@ -16,8 +16,8 @@ add_custom_command(
             ${console_source}/licenses.txt ${console_built}
     COMMAND ${CMAKE_COMMAND} -DGZIP=${GZIP} -DFOLDER=${console_built}
             "-DNAMES=index.html;console.js;console.css;icon.svg;dygraph.js;licenses.txt"
-            -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
-    DEPENDS ${console_sources} ${DYGRAPHS} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
+            -P ${PROJECT_SOURCE_DIR}/deploy/cmake/embed.cmake
+    DEPENDS ${console_sources} ${DYGRAPHS} ${PROJECT_SOURCE_DIR}/deploy/cmake/embed.cmake
     COMMENT "Bundling the console"
     VERBATIM)
 target_sources(manager PRIVATE ${console_built}/files.c)

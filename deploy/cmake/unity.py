@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Combine source files into groups that compile as one file each (cmake/unity.cmake).
+"""Combine source files into groups that compile as one file each (deploy/cmake/unity.cmake).
 
-Usage: cmake/unity.py COMPILER ROOT SOURCES OUTPUT
+Usage: deploy/cmake/unity.py COMPILER ROOT SOURCES OUTPUT
 
 Each line of the file SOURCES has a target and the path of one of its sources below ROOT. OUTPUT gets a call of
 unity_group() for each group, and the groups' files and a list of dependencies are written beside it. An unchanged file

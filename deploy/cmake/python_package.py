@@ -1,4 +1,4 @@
-"""Pack python/cais_lab as a wheel, and unpack that where Debian's Python looks under a prefix.
+"""Pack server/lab/python/cais_lab as a wheel, and unpack that where Debian's Python looks under a prefix.
 
 Usage: python_package.py VERSION PREFIX WHEEL_DIR ROOT
 
@@ -11,7 +11,7 @@ import sys
 import zipfile
 from pathlib import Path
 
-SOURCE = Path(__file__).parent.parent / "python" / "cais_lab"
+SOURCE = Path(__file__).parents[2] / "server/lab/python/cais_lab"
 METADATA = """Metadata-Version: 2.1
 Name: cais-lab
 Version: {}

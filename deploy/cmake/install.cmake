@@ -20,4 +20,4 @@ install(CODE "
     set(bindir \"${CMAKE_INSTALL_BINDIR}\")
     set(datadir \"${CMAKE_INSTALL_DATADIR}\")
     set(docdir \"${docs}\")")
-install(SCRIPT cmake/install_made.cmake)
+install(SCRIPT deploy/cmake/install_made.cmake)

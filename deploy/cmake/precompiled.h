@@ -1,7 +1,7 @@
 /*
  * Precompiled, and included first in the layers that use most of the schema
- * (cmake/precompiled.cmake). A source file must still include what it uses: the preset `clang`
- * builds without this header.
+ * (deploy/cmake/precompiled.cmake). A source file must still include what it uses: the preset
+ * `clang` builds without this header.
  */
 #pragma once
 

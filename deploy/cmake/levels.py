@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Generate the level of each message, field and enum value that a command may contain (proto/level/level.h).
 
-Usage: cmake/levels.py ROOT OUTPUT
+Usage: deploy/cmake/levels.py ROOT OUTPUT
 
 proto/released.txt lists what each released level added. Anything else belongs to the next level.
 """

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Generate the C code of the schema with protoc-c, in a form that compiles faster.
 
-Usage: cmake/schema.py PROTOC OUTPUT_DIR ARGUMENT...
+Usage: deploy/cmake/schema.py PROTOC OUTPUT_DIR ARGUMENT...
 
 protoc-c writes five wrapper functions and a closure type for each of about 1,900 messages, and few are used. This
 replaces the wrappers by macros of the same names (proto/codec/schema_calls.h) and drops the closure types. Output that
