@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "storage/env/disk_key.h"
 #include "storage/env/env.h"
 #include "storage/log.h"

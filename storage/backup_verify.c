@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/backup_internal.h"
 
 struct scan {

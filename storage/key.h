@@ -11,10 +11,10 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/endian.h"
-#include "base/must.h"
 #include "proto/limits/names.h"
+#include "server/base/bytes.h"
+#include "server/base/endian.h"
+#include "server/base/must.h"
 
 enum {
     KEY_BYTES_MAX = 392, /* The key of a repository's image, which has two names. */

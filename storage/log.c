@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/must.h"
-#include "base/text.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "storage/databases.h"
 
 /* A value: term (8 bytes), type (1), checksum (4), data. The checksum covers the rest. */

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 enum {
     PACK_ON_STACK = 2048, /* Enough for nearly every record; a task definition may be larger. */

@@ -1,6 +1,6 @@
 #include "storage/rewrite.h"
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "storage/databases.h"
 #include "storage/env/env_rewrite.h"
 

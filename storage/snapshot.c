@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "storage/snapshot_internal.h"
 
 enum {

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/err.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
 
 /* Multiply and fold, in two independent ways. */
 static void add_word(struct snapshot_digest *digest, uint64_t word)

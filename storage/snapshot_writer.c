@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/snapshot_internal.h"
 
 enum { COMMIT_BYTES = 4 << 20 }; /* Per transaction. */

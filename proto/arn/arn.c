@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/limits/names.h"
+#include "server/base/mem.h"
 
 /* Colons before the resource: arn:PARTITION:ecs:REGION:ACCOUNT:RESOURCE. */
 enum { ARN_COLONS = 5 };

@@ -11,8 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/state.pb-c.h"
+#include "server/base/scope.h"
 
 enum { ARN_ID_CHARS = 32 }; /* A task's or container instance's id: lower-case hex digits. */
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 /* Return a copy of the cluster in "kind/CLUSTER/NAME", or NULL for a short ARN, "kind/NAME". `text`
  * must be well-formed. */

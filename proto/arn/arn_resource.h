@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "base/scope.h"
 #include "proto/arn/arn.h"
+#include "server/base/scope.h"
 
 enum arn_kind {
     ARN_CLUSTER,

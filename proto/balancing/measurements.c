@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 enum {
     EXACT_MS = 128,

@@ -8,8 +8,8 @@
 
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/scope.h"
 
 /* Responses that the load balancer generated itself, as CloudWatch counts them. A 502 also counts
  * as a 5XX. */

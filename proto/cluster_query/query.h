@@ -32,7 +32,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 /* A parsed expression. Immutable: any number of threads may match with it. */
 struct query;

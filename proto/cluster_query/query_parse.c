@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/cluster_query/query_internal.h"
 #include "proto/limits/ecs.h"
+#include "server/base/mem.h"
 
 #define LETTERS         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define ATTRIBUTE_CHARS LETTERS "0123456789_./\\-"

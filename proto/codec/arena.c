@@ -3,7 +3,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 enum {
     BLOCK_BYTES = 16 << 10,

@@ -6,7 +6,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 struct arena {
     struct arena_block *newest; /* NULL: an empty arena. */

@@ -7,7 +7,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append the message as one object without line breaks. Always valid JSON in valid UTF-8. */
 void dump_message(const ProtobufCMessage *message, struct buffer *out);

@@ -11,8 +11,8 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/bytes.h"
 #include "proto/command.pb-c.h"
+#include "server/base/bytes.h"
 
 enum json_outcome {
     JSON_REFUSED = 1,

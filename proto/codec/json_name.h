@@ -7,7 +7,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append the JSON name of a message's field, without quotes. */
 void json_name_append(const ProtobufCMessageDescriptor *type, const char *field,

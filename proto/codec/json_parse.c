@@ -13,8 +13,6 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/utf8.h"
 #include "proto/codec/body_limits.h"
 #include "proto/codec/json.h"
 #include "proto/codec/json_name.h"
@@ -25,6 +23,8 @@
 #include "proto/codec/reader.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/limits/api.h"
+#include "server/base/mem.h"
+#include "server/base/utf8.h"
 
 enum { DECIMAL = 10, HEX = 16, SEEN_BITS = 64 };
 

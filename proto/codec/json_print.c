@@ -7,9 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/utf8.h"
 #include "proto/cloudwatch.pb-c.h"
 #include "proto/codec/json.h"
 #include "proto/codec/json_name.h"
@@ -19,6 +16,9 @@
 #include "proto/codec/type_cache.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/secrets.pb-c.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/utf8.h"
 
 /* Return the letter after the backslash in a short JSON escape, or 0. */
 static char short_escape(unsigned char c)

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 /* Free a message that was parsed, unpacked, or built on the heap. Accepts NULL. */
 static inline void message_free(ProtobufCMessage *message)

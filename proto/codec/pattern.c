@@ -7,8 +7,8 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 
 enum {
     HEAP_KIB = 16 << 10,

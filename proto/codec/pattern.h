@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 /* Immutable, except while its limits are set: any number of threads may match with it. */
 struct pattern;

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/acm.pb-c.h"
 #include "proto/application_autoscaling.pb-c.h"
 #include "proto/cloudwatch.pb-c.h"
@@ -13,6 +12,7 @@
 #include "proto/scheduler.pb-c.h"
 #include "proto/secrets.pb-c.h"
 #include "proto/sqs.pb-c.h"
+#include "server/base/mem.h"
 
 enum { KEPT_MAX = 5 };
 

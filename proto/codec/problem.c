@@ -3,8 +3,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /* Enough for all of Cais's messages; only quoted user input can cause truncation. */
 enum { TEXT_MAX = 2048 };

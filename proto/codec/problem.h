@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "base/scope.h"
 #include "proto/command.pb-c.h"
+#include "server/base/scope.h"
 
 /* Create a problem. The message is formatted like printf() and truncated if too long. The caller
  * frees the result. */

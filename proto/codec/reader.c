@@ -8,12 +8,12 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/timestamp.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/problem.h"
 #include "proto/codec/unsupported.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/timestamp.h"
 
 /* Truncates user input that is quoted in an error. */
 #define QUOTED "%.64s"

@@ -13,9 +13,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "proto/command.pb-c.h"
 #include "proto/ecs.pb-c.h"
+#include "server/base/bytes.h"
 
 struct place {
     const struct place *parent; /* NULL: the whole request. */

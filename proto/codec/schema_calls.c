@@ -1,6 +1,6 @@
 #include "proto/codec/schema_calls.h"
 
-#include "base/must.h"
+#include "server/base/must.h"
 
 const ProtobufCMessage *schema_checked(const ProtobufCMessageDescriptor *descriptor,
                                        const void *message)

@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 struct type_entry {
     const ProtobufCMessageDescriptor *type;

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <yaml.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /* libyaml's run time is quadratic in the depth and in the number of anchors. Aliases can form
  * cycles, or expand a small input enormously. */

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Parse the first document. Plain scalars become numbers and booleans if they look like them.
  * Returns NULL if the input is invalid, empty, or exceeds the limits on depth, anchors and size;

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/date.h"
-#include "base/timestamp.h"
+#include "server/base/date.h"
+#include "server/base/timestamp.h"
 
 enum {
     MINUTE_S = 60,

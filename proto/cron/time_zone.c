@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/date.h"
-#include "base/endian.h"
-#include "base/mem.h"
+#include "server/base/date.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
 
 enum {
     FILE_BYTES = 64 << 10,

@@ -7,8 +7,8 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/scope.h"
+#include "server/base/bytes.h"
+#include "server/base/scope.h"
 
 struct time_zone;
 

@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "base/scope.h"
 #include "proto/operator_doctor.pb-c.h"
+#include "server/base/scope.h"
 
 #define SEVERITY_PROBLEM   "problem"   /* Something does not work now. */
 #define SEVERITY_RISK      "risk"      /* A failure, or time, will break something. */

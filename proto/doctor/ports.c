@@ -1,9 +1,9 @@
 #include "proto/doctor/ports.h"
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/ports.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 static const struct {
     const char *protocol, *purpose;

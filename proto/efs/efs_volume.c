@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 bool efs_id_is_valid(const char *id, const char *prefix)
 {

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 
 /*
  * Invocations and returns form a list in time order. Scanning from the front, any operation whose

@@ -2,7 +2,7 @@
 
 #include <stddef.h>
 
-#include "base/number.h"
+#include "server/base/number.h"
 
 enum { STATEFUL_MINOR = 3, ARCHIVE_MINOR = 4, POOL_MINOR = 4 };
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 static uint32_t find(const struct level_row *rows, size_t count, const void *type, const char *name)
 {

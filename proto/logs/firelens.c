@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/number.h"
+#include "server/base/number.h"
 
 static const char *find(Ecs__MapEntry *const *options, size_t count, const char *key)
 {

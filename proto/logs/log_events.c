@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/utf8.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/utf8.h"
 
 enum { MATCHED_BYTES = 1024, STEPS = 100000 };
 

@@ -1,6 +1,6 @@
 #include "proto/logs/log_ids.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 uint64_t log_id_source(const char *task_id, const char *container, bool errors)
 {

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/number.h"
+#include "server/base/number.h"
 
 enum {
     FILE_BYTES = 10 << 20,

@@ -5,8 +5,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/ask.pb-c.h"
+#include "server/base/bytes.h"
 
 /* Initialize with zeros. */
 struct log_run {

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/number.h"
+#include "server/base/endian.h"
+#include "server/base/number.h"
 
 static void clear_host_bits(struct cidr *cidr)
 {

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 #define DNS_VIEW_ALL "*"
 

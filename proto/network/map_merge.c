@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/sorted.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_scope.h"
 #include "proto/task/task_network.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
 
 void map_free(Network__Map *map)
 {

@@ -5,8 +5,8 @@
 
 #include <stdbool.h>
 
-#include "base/scope.h"
 #include "proto/network.pb-c.h"
+#include "server/base/scope.h"
 
 /* Accepts NULL. */
 void map_free(Network__Map *map);

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/sorted.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
+#include "server/base/sorted.h"
 
 #define FNV_BASIS UINT64_C(0xcbf29ce484222325)
 

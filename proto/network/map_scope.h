@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-#include "base/scope.h"
 #include "proto/network.pb-c.h"
+#include "server/base/scope.h"
 
 /* Return the key of a group, subnet or VPC. */
 uint64_t map_key(const char *id);

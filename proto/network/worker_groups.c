@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/task/attributes.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 static const char separators[] = ", :";
 

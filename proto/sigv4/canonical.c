@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 /* Separates a name from its value during sorting. It is lower than any byte of a name. */
 #define SORT_SEPARATOR '\1'

@@ -7,9 +7,9 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/sigv4/sigv4.h"
 #include "proto/wire/rest.h"
+#include "server/base/bytes.h"
 
 /* Append the canonical request, using the headers listed in `parts` and the body as it was sent. */
 void canonical_request(const struct sigv4 *parts, const struct http_request *request,

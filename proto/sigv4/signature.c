@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 
 bool signature_covers(const struct sigv4 *parts, const char *name)
 {

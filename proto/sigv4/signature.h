@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/sigv4/canonical.h"
+#include "server/base/bytes.h"
 
 enum { SIGNATURE_CHARS = 64, SIGNATURE_KEY_BYTES = 32 };
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/wire/form.h"
+#include "server/base/mem.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
 #define DIGITS    "0123456789"

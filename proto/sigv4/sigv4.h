@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum sigv4_outcome {
     SIGV4_MISSING = 1,    /* No header at all. */

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/number.h"
 #include "proto/limits/volumes.h"
+#include "server/base/number.h"
 
 #define DIGITS      "0123456789"
 #define MAX_TIME_MS UINT64_C(253402300799999) /* The end of the year 9999. */

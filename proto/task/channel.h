@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 #define CHANNEL_ATTRIBUTE "cais.channel"     /* Of workers that provide it. */
 #define CHANNEL_DIR       "/run/cais/member" /* In the member's containers. */

@@ -3,9 +3,9 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/network/cidr.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 const char *container_names_label(const Ecs__ContainerDefinition *container)
 {

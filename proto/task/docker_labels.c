@@ -4,10 +4,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/task_network.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 
 const char *docker_label(const Ecs__ContainerDefinition *container, const char *key)
 {

@@ -2,7 +2,7 @@
 
 #include <stdbool.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 static bool is_zero_interleaved(const int32_t *codes, size_t count)
 {

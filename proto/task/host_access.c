@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/task/attributes.h"
 #include "proto/task/capability.h"
 #include "proto/task/volume.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 struct host_item *host_items_add(struct host_items *items, enum host_kind kind, const char *name)
 {

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/bytes.h"
 #include "proto/ecs.pb-c.h"
+#include "server/base/bytes.h"
 
 /* As in Docker, this ipAddress of extraHosts stands for the task's machine. Since it opens the
  * machine's ports to the task, it requests the host namespace "network". */

@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 enum { LEVEL_INTERRUPTIONS = 4 }; /* Below it, apply counts them as failures. */
 

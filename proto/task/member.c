@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 char *member_name(const char *service, uint32_t number)
 {

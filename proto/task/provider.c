@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/arn/arn.h"
+#include "server/base/mem.h"
 
 struct strategy strategy_choose(struct strategy requested, bool has_launch_type,
                                 const State__Cluster *cluster)

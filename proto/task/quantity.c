@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 uint32_t quantity_of(State__Quantity *const *list, size_t count, const char *name)
 {

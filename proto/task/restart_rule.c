@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 
 struct restart_rule restart_rule_parse(const char *text)
 {

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 char *secret_arn(const State__Settings *settings, const char *name, const char *suffix)
 {

@@ -5,8 +5,8 @@
 
 #include <stdbool.h>
 
-#include "base/scope.h"
 #include "proto/state.pb-c.h"
+#include "server/base/scope.h"
 
 enum { SECRET_SUFFIX_CHARS = 6 };
 

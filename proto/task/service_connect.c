@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/scope.h"
+#include "server/base/mem.h"
+#include "server/base/scope.h"
 
 /* HAProxy queries SRV records if a name starts with an underscore. */
 char *connect_targets_name(uint64_t registry_seq, uint8_t share)

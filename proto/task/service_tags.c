@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/number.h"
+#include "server/base/number.h"
 
 #define PREFIX "cais:"
 

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 enum { SHORT_ID_CHARS = 8 };
 

@@ -3,12 +3,12 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/rpc.h"
 #include "proto/task/docker_labels.h"
 #include "proto/task/quantity.h"
 #include "proto/task/task_network.h"
+#include "server/base/mem.h"
 
 enum {
     PER_UNIT = 1024, /* CPU units per vCPU, MiB per GB. */

@@ -3,9 +3,9 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
 #include "proto/arn/arn.h"
+#include "server/base/crc32c.h"
+#include "server/base/mem.h"
 
 static const char prefix[] = "subnet-";
 

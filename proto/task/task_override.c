@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/task/task_definition.h"
+#include "server/base/mem.h"
 
 static void replace(char **text, const char *value)
 {

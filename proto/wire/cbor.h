@@ -11,8 +11,8 @@
 #include <jansson.h>
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/bytes.h"
 #include "proto/command.pb-c.h"
+#include "server/base/bytes.h"
 
 /* Parse a request like json_parse(), with the same limits and errors. Also refuses duplicate
  * members, infinities and NaN. */

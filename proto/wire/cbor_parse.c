@@ -9,9 +9,6 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/utf8.h"
 #include "proto/codec/body_limits.h"
 #include "proto/codec/json.h"
 #include "proto/codec/json_name.h"
@@ -21,6 +18,9 @@
 #include "proto/codec/reader.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/limits/api.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/utf8.h"
 
 SCOPED(json_t *, json_decref);
 

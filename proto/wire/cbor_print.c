@@ -5,7 +5,6 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/utf8.h"
 #include "proto/cloudwatch.pb-c.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
@@ -13,6 +12,7 @@
 #include "proto/ecs.pb-c.h"
 #include "proto/secrets.pb-c.h"
 #include "proto/wire/cbor.h"
+#include "server/base/utf8.h"
 
 /* The first byte of a head is one of these major types plus the number, if that is below 24, or
  * plus 24 to 27 if the number is in the next 1, 2, 4 or 8 bytes. */

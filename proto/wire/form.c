@@ -10,10 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/scope.h"
-#include "base/utf8.h"
 #include "proto/codec/body_limits.h"
 #include "proto/codec/json.h"
 #include "proto/codec/json_name.h"
@@ -23,6 +19,10 @@
 #include "proto/limits/api.h"
 #include "proto/wire/flat.h"
 #include "proto/wire/list_item.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/scope.h"
+#include "server/base/utf8.h"
 
 enum { HEXADECIMAL = 16, INVALID_UTF8_BYTE = 0xff };
 

@@ -6,15 +6,15 @@
  * Dots separate nested members. List elements are numbered from 1, in any order, after "member", or
  * without that word as in EC2's dialect. Map entries are numbered after "entry", and have a key and
  * a value each; a map of structures is a list of messages with a name and a value. Times are ISO
- * 8601 or numbers of seconds (base/timestamp.h).
+ * 8601 or numbers of seconds (server/base/timestamp.h).
  */
 #pragma once
 
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/command.pb-c.h"
+#include "server/base/bytes.h"
 
 /* Return the decoded value for a name, or NULL if the form does not have it. The caller frees the
  * result. */

@@ -5,13 +5,13 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/json.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "proto/codec/reader.h"
 #include "proto/wire/form.h"
 #include "proto/wire/xml_parse.h"
+#include "server/base/mem.h"
 
 SCOPED(json_t *, json_decref);
 

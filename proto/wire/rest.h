@@ -15,8 +15,8 @@
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/command.pb-c.h"
+#include "server/base/bytes.h"
 
 struct http_request {
     const char *method;

@@ -4,10 +4,6 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/text.h"
-#include "base/timestamp.h"
-#include "base/utf8.h"
 #include "proto/cloudwatch.pb-c.h"
 #include "proto/codec/json.h"
 #include "proto/codec/json_name.h"
@@ -15,6 +11,10 @@
 #include "proto/ecs.pb-c.h"
 #include "proto/wire/flat.h"
 #include "proto/wire/list_item.h"
+#include "server/base/base64.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
+#include "server/base/utf8.h"
 
 /* Return the character's escape, or NULL if it needs none. */
 static const char *escape_of(unsigned char c)

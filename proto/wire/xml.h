@@ -6,7 +6,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum xml_dialect {
     XML_QUERY,

@@ -3,13 +3,13 @@
 
 #include <ctype.h>
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "base/utf8.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "proto/codec/reader.h"
 #include "proto/limits/api.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
+#include "server/base/utf8.h"
 
 #define SPACE " \t\r\n"
 

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/scale_in.h"
+#include "server/base/mem.h"
 
 #define NONE SIZE_MAX
 

@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/service/zone_balance.h"
 #include "scheduler/view/in_flight.h"
+#include "server/base/mem.h"
 
 /* Most recently used first. */
 static int compare_copies(const void *left, const void *right)

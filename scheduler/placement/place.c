@@ -3,10 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/level/agent_version.h"
 #include "proto/task/channel.h"
@@ -18,6 +14,10 @@
 #include "scheduler/placement/place_group.h"
 #include "scheduler/placement/select_worker.h"
 #include "scheduler/view/in_flight.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 
 static const char no_capacity[] =
     "Capacity is unavailable at this time. Please try again later or in a different availability "

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/service/daemon.h"
+#include "server/base/mem.h"
 
 /* A pool's machines, and the resources of the largest. */
 struct machines {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 enum { FIRST_STEP = 2 }; /* Step for an empty pool, where the machine size is unknown. */
 

@@ -9,8 +9,8 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/spread.h"
+#include "server/base/mem.h"
 
 static int compare(uint64_t a, uint64_t b)
 {

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/view/worker_class.h"
+#include "server/base/mem.h"
 
 /* Range of the random numbers. */
 #define RANDOM_BITS 20u

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/view/worker_class.h"
+#include "server/base/mem.h"
 
 static void by_zone(struct spread *spread, const struct view *view)
 {

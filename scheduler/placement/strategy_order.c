@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 static const char zone_attribute[] = "ecs.availability-zone";
 

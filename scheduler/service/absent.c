@@ -2,10 +2,10 @@
 
 #include <sys/param.h>
 
-#include "base/mem.h"
 #include "scheduler/service/daemon.h"
 #include "scheduler/service/event_text.h"
 #include "scheduler/view/in_flight.h"
+#include "server/base/mem.h"
 
 static bool is_needed(const struct deployment *deployment)
 {

@@ -3,13 +3,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/schedule.h"
 #include "scheduler/service/bake.h"
 #include "scheduler/service/daemon_internal.h"
 #include "scheduler/service/event_text.h"
 #include "scheduler/view/in_flight.h"
+#include "server/base/mem.h"
 
 /* The daemon's tasks on one worker. */
 struct assignment {

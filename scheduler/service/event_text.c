@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 /* Describe why the closest worker does not fit. The caller frees the result. */
 static char *describe_mismatch(const struct place_result *result)

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/service/event_text.h"
 #include "scheduler/view/in_flight.h"
+#include "server/base/mem.h"
 
 /* The tasks to stop on all due workers. A service's tasks are stopped together, so that many
  * workers need no more commands than one. */

@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/placement/home.h"
 #include "scheduler/service/event_text.h"
 #include "scheduler/view/in_flight.h"
 #include "scheduler/view/worker_class.h"
+#include "server/base/mem.h"
 
 enum { MEMBER_RETRY_MS = 5000 }; /* Between trials for a member that has nowhere to go. */
 

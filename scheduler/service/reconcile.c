@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/placement/home.h"
@@ -22,6 +21,7 @@
 #include "scheduler/service/zone_balance.h"
 #include "scheduler/view/in_flight.h"
 #include "scheduler/view/view_internal.h"
+#include "server/base/mem.h"
 
 enum {
     FIRST_TASK_POLL_MS = 20, /* While another service places the first task on a volume. */

@@ -1,8 +1,8 @@
 #include "scheduler/service/tied.h"
 
-#include "base/mem.h"
 #include "scheduler/service/event_text.h"
 #include "scheduler/view/in_flight.h"
+#include "server/base/mem.h"
 
 /* The caller frees the result's items. */
 static struct volume_set volumes_of(const struct view *view, const struct task *task)

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/service/event_text.h"
 #include "scheduler/view/in_flight.h"
+#include "server/base/mem.h"
 
 enum { REPLACED_SHARE = 10 }; /* Replace one in this many tasks at a time. */
 

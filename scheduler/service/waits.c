@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 static const struct view_wait *find(const struct waits *waits, const struct view_wait *wait)
 {

@@ -1,10 +1,10 @@
 #include "scheduler/service/what_if.h"
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/view/worker_class.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 struct scenario {
     struct view *view;

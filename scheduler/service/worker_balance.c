@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/service/zone_balance.h"
 #include "scheduler/view/worker_class.h"
+#include "server/base/mem.h"
 
 enum {
     PACKED_MAX = 4, /* A worker with more tasks of the service is left alone. */

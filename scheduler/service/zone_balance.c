@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/placement/place_group.h"
 #include "scheduler/view/in_flight.h"
 #include "scheduler/view/worker_class.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 enum {
     MOVES_MIN = 2, /* Tasks to move at a time: a twentieth of the service, within these limits. */

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/view/view_internal.h"
+#include "server/base/mem.h"
 
 void port_set_fini(struct port_set *set)
 {

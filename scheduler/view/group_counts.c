@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "scheduler/view/view_internal.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /* Return the link to the worker's presence, or the one that ends its bucket. */
 static uint32_t *link_to(const struct group_counts *group_counts, const struct worker *worker)

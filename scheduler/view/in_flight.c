@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 struct flight *flight_begin(struct view *view, struct service *service, const struct need *need)
 {

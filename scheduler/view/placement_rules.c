@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "scheduler/view/view.h"
+#include "server/base/mem.h"
 
 /* Replace an expression. The new one is acquired before the old one is released, so that an
  * unchanged string is not parsed again. */

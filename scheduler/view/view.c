@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/placement/place_group.h"
@@ -14,6 +12,8 @@
 #include "scheduler/view/in_flight.h"
 #include "scheduler/view/view_internal.h"
 #include "scheduler/view/worker_class.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /* ---- clusters */
 

@@ -15,11 +15,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/cluster_query/query.h"
 #include "proto/task/service_tags.h"
 #include "scheduler/service/rolling_update.h"
 #include "scheduler/service/traffic_shift.h"
+#include "server/base/scope.h"
 
 struct view;
 

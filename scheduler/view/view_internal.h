@@ -11,7 +11,6 @@
  */
 #pragma once
 
-#include "base/list.h"
 #include "scheduler/service/waits.h"
 #include "scheduler/view/demand.h"
 #include "scheduler/view/dense_map.h"
@@ -24,6 +23,7 @@
 #include "scheduler/view/view_volume.h"
 #include "scheduler/view/work_queue.h"
 #include "scheduler/view/worker_index.h"
+#include "server/base/list.h"
 
 struct worker_class;
 

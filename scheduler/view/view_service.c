@@ -1,11 +1,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/service/daemon.h"
 #include "scheduler/view/view_internal.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /* Replace a string only if it differs: records are put often, and their strings rarely change. */
 static void set_text(char **text, const char *to)

@@ -1,9 +1,9 @@
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "scheduler/service/daemon.h"
 #include "scheduler/view/view_internal.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /* Values of state.TaskState. Those below RUNNING are starting, and those above it are stopping. */
 #define STATE_RUNNING 3

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/sorted.h"
 #include "scheduler/view/view_internal.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
 
 void work_queue_fini(struct work_queue *work_queue)
 {

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "scheduler/view/expression.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 static bool equal_texts(const char *a, const char *b)
 {

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "scheduler/view/view_internal.h"
 #include "scheduler/view/worker_class.h"
+#include "server/base/mem.h"
 
 /* If more workers than this percentage have to move, sorting is cheaper. */
 #define SORT_PERCENT 4u

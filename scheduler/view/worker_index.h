@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 
 struct cluster;
 struct worker;

@@ -5,16 +5,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/format.h"
-#include "base/mem.h"
-#include "base/timestamp.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
 #include "server/api/operation.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/format.h"
+#include "server/base/mem.h"
+#include "server/base/timestamp.h"
 #include "server/policy/keys.h"
 
 void access_fini(struct access *access)

@@ -4,13 +4,13 @@
  */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/access.h"
 #include "server/api/hooks.h"
 #include "server/api/operation.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 /* Return whether the called operation is in this space-separated list of names. */
 static bool operation_is_in(const struct access *access, const char *names)

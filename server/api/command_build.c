@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/task/secret.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /* Return the address of a request's clientToken field, or NULL if it has none. */
 static char **token_of(ProtobufCMessage *request)

@@ -7,8 +7,8 @@
  */
 #pragma once
 
-#include "base/rng.h"
 #include "proto/command.pb-c.h"
+#include "server/base/rng.h"
 #include "storage/env/env.h"
 
 struct stamp {

@@ -3,13 +3,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/codec/unsupported.h"
 #include "proto/wire/rest.h"
 #include "server/api/kit/rules.h"
 #include "server/api/kit/table.h"
+#include "server/base/must.h"
 
 enum { TARGET_CHARS = 100 };
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/type_cache.h"
+#include "server/base/mem.h"
 
 /* Fields that hold names, kinds and the like, in any message. Must be sorted. */
 static const char *const shown[] = {

@@ -10,16 +10,16 @@
 
 #include <stdbool.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/random.h"
-#include "base/scope.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/command.pb-c.h"
 #include "proto/limits/names.h"
 #include "proto/sts.pb-c.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/random.h"
+#include "server/base/scope.h"
 
 enum render_outcome {
     RENDER_PROBLEM = 1, /* render->problem is set, and is the response. */

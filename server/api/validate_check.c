@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
@@ -15,6 +13,8 @@
 #include "proto/task/listen_variables.h"
 #include "server/api/ecs/task/task_tags.h"
 #include "server/api/kit/tag_list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 void check_refuse(struct check *check, Command__ErrorCode code, const char *format, ...)
 {

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/cli/cli_command.h"
 #include "server/system/settings.h"
 

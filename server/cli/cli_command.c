@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/suggest.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/suggest.h"
+#include "server/base/text.h"
 #include "server/cli/advice.h"
 
 enum { SUMMARY_COLUMN = 34, GAP = 2 }; /* deploy/manual uses the gap to find the second column. */

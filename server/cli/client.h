@@ -8,7 +8,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/net/channel.h"
 #include "server/net/response_parser.h"
 

@@ -8,9 +8,9 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/hex.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/query_client.h"
 #include "server/cli/screen.h"

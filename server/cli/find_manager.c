@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/logs/task_files.h"
 #include "server/net/local.h"

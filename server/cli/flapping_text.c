@@ -2,7 +2,7 @@
 
 #include <time.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 
 char *flapping_text(const json_t *worker)

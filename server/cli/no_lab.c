@@ -2,8 +2,8 @@
 
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/logs/task_files.h"
 #include "server/net/local.h"
 #include "server/system/shell_word.h"

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/cli/arguments.h"
 #include "server/cli/connection/contact.h"
 

@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
 #include "server/cli/cli_command.h"
 #include "server/net/local.h"
 

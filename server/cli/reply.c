@@ -2,10 +2,10 @@
 
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/safe_text.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
+#include "server/base/text.h"
+#include "server/base/utf8.h"
 #include "server/cli/advice.h"
 
 const char *reply_text(const json_t *object, const char *key)

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/cli/arguments.h"
 
 /* Return a member's value, or NULL or 0 if it is missing or has another type. */
@@ -15,7 +15,7 @@ json_int_t reply_number(const json_t *object, const char *key);
 bool reply_has_text(const json_t *object, const char *key, const char *text);
 
 /* Print an untrusted string to standard output, masked so that it stays on one line
- * (base/safe_text.h). */
+ * (server/base/safe_text.h). */
 void reply_print_text(const char *text);
 /* The same for a message, whose advice is completed (advice.h). */
 void reply_print_message(const char *text);

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/safe_text.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/safe_text.h"
 
 enum { GAP = 2 };
 

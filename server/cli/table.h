@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 struct table;
 

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/cli/arguments.h"
 
 enum { UNLOCK_FLAGS = 2 };

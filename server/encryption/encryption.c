@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/disk_secret.h"
 #include "server/system/log.h"
 

@@ -6,8 +6,8 @@
 #include <netdb.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/connection/aws_profile.h"
 #include "server/cli/no_lab.h"

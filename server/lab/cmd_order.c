@@ -12,10 +12,10 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/task/aws_times.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/client.h"
 #include "server/cli/find_manager.h"

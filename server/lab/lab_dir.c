@@ -11,8 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/cli/advice.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/logs/task_files.h"

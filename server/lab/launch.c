@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/task/aws_times.h"
 #include "proto/task/provider.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/worker/volumes/encrypted_disk.h"
 
 enum {

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/lab/layout.h"
 
 /* The size of a lab's machines: enough for the examples, regardless of the real machine. */

@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/limits/consensus.h"
 #include "proto/task/aws_times.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/lab/network/conditions/latencies.h"
 
 enum { REAL_MANAGER = 1, REAL_WORKER = 2, PROXY = 100, BALANCER = 110, BALANCER_NETS = 100 };

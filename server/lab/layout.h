@@ -21,8 +21,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/limits/names.h"
+#include "server/base/scope.h"
 
 enum {
     LAYOUT_ZONES_MAX = 9,          /* Letters a to i. */

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/lab/down/force_kill.h"
 #include "server/lab/network/nodes/acceptor.h"
 #include "server/lab/network/nodes/relay.h"

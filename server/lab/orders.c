@@ -1,5 +1,5 @@
-#include "server/lab/orders.h"
 #include "server/lab/network/containers/filters.h"
+#include "server/lab/orders.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
 #include "server/lab/daemon.h"

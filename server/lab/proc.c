@@ -8,8 +8,8 @@
 #include <sys/pidfd.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/procfs.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"

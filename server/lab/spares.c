@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/lab/daemon.h"
 #include "server/lab/lab_dir.h"
 #include "server/lab/launch.h"

@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 struct input_rules;
 

@@ -6,10 +6,10 @@
 #include <sys/resource.h>
 #include <sys/statvfs.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 #include "storage/files/file.h"
 

@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/doctor/ports.h"
+#include "server/base/bytes.h"
 
 /* Check whether the machine's input chains accept the `inbound` ports. */
 void inspect_firewall(Operator__Inspection *inspection);

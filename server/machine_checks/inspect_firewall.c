@@ -1,8 +1,8 @@
 /* Checks this machine's ports against its own input chains. */
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/machine_checks/input_rules.h"
 #include "server/machine_checks/inspect.h"
 #include "server/machine_checks/probe.h"

@@ -1,6 +1,6 @@
 /* Probes the ports of other machines, and the MTU on the way there. */
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/machine_checks/inspect.h"
 #include "server/machine_checks/probe.h"
 

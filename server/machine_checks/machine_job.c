@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/log.h"
 #include "server/system/procfs.h"
 #include "server/system/program.h"

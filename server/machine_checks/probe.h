@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 enum probe_kind {
     /* Start a TCP handshake, and reset it before the last step. The server's program does not see

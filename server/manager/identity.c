@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "storage/log.h"
 

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/core.h"
 #include "server/consensus/core/fatal_note.h"
 #include "server/consensus/members/peer_mailbox.h"

@@ -6,9 +6,9 @@
 #include <sys/param.h>
 #include <sys/random.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/operator/tokens.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core.h"
 #include "server/consensus/core/fatal_note.h"
 #include "server/manager/certificates/certificate.h"

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "base/text.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/api/operator/backups.h"
 #include "server/api/operator/doctor/nat_gateways.h"
@@ -11,6 +10,7 @@
 #include "server/api/operator/settings/api.h"
 #include "server/api/operator/settings/catalog.h"
 #include "server/api/state/tables.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/consensus/members/inquiries.h"
 #include "server/machine_checks/inspect.h"

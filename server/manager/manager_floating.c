@@ -4,10 +4,10 @@
  */
 #include <errno.h>
 
-#include "base/must.h"
 #include "proto/limits/addresses.h"
 #include "proto/network/cidr.h"
 #include "server/api/operator/addresses/api.h"
+#include "server/base/must.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/dns/dns_server.h"
 #include "server/manager/http/http_server.h"

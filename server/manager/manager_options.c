@@ -3,9 +3,6 @@
 #include <argp.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/level/level.h"
@@ -13,6 +10,9 @@
 #include "proto/task/aws_times.h"
 #include "proto/task/repository.h"
 #include "server/api/operator/settings/catalog.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/consensus/core/core.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"

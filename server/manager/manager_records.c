@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudtrail/api.h"
 #include "server/api/cloudtrail/lookup.h"
 #include "server/api/operation.h"
+#include "server/base/err.h"
+#include "server/base/text.h"
 #include "server/consensus/members/peer_query.h"
 #include "server/manager/certificates/credentials.h"
 #include "server/manager/components/component.h"

@@ -1,8 +1,8 @@
 /* Opens the servers for peers, clients, workers and the operator, and starts the controllers. */
 #include <string.h>
 
-#include "base/err.h"
 #include "server/api/iam/unsupported.h"
+#include "server/base/err.h"
 #include "server/consensus/core/visibility.h"
 #include "server/encryption/encryption.h"
 #include "server/manager/certificates/certificate.h"

@@ -9,9 +9,9 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/files/file.h"
 
 /* Static, because a signal handler gets no context. */

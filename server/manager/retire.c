@@ -1,7 +1,7 @@
 #include "server/manager/retire.h"
 
-#include "base/list.h"
 #include "server/api/operation.h"
+#include "server/base/list.h"
 #include "server/manager/guard.h"
 #include "server/system/log.h"
 

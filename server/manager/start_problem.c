@@ -4,10 +4,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/level/level.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "storage/log.h"
 

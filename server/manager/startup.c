@@ -8,11 +8,11 @@
 #include <sys/random.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/level/level.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/consensus/members/join.h"
 #include "server/consensus/raft/raft_node.h"

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/manager/crash_handler.h"
 #include "server/system/log.h"
 

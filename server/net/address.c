@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 
 enum { HOST_MAX = 255 }; /* Max length of a DNS name. */
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum channel_outcome {
     CHANNEL_WAIT = 1, /* Nothing has arrived; poll `fd`. */

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 enum { JOIN_BYTES = 16 << 10 }; /* Below this size, copying is cheaper than another chunk. */
 

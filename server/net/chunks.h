@@ -6,7 +6,7 @@
 
 #include <uv.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* A zeroed struct is empty. */
 struct chunks {

@@ -1,6 +1,6 @@
 #include "server/net/handshake_queue.h"
 
-#include "base/must.h"
+#include "server/base/must.h"
 
 static struct queued_handshake *handshake_of(struct list *link)
 {

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 
 enum {
     HANDSHAKES_PER_ITERATION = 64,

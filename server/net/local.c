@@ -9,7 +9,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 
 /* Build the address. *out_dir is a descriptor that must stay open while the address is used, or -1
  * if the path is short enough. */

@@ -8,7 +8,7 @@
 
 #include <sys/types.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 #define OPERATOR_SOCKET "operator.sock" /* In a manager's directory: HTTP. */
 #define ASK_SOCKET      "ask.sock"      /* In a manager's directory: proto/ask.proto. */

@@ -1,6 +1,6 @@
 #include "server/net/output_queue.h"
 
-#include "base/must.h"
+#include "server/base/must.h"
 
 enum { BATCH_BYTES = 256 << 10 }; /* Bytes to encrypt at a time, or one chunk if that is larger. */
 

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 struct queue {
     struct queue_config config;

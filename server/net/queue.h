@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <uv.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 
 struct queue;
 

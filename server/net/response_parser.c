@@ -6,9 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/err.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 
 /* Return a header's value, which runs to the end of its line, or NULL if it is absent. */
 static const char *header(const char *head, const char *name)

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum {
     RESPONSE_PARSER_HEAD_MAX = 16 << 10,

@@ -5,10 +5,10 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/limits/rpc.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/handshake_queue.h"
 #include "server/net/output_queue.h"
 #include "server/net/tcp.h"

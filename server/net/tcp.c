@@ -4,7 +4,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 
 enum { PROBES = 3 };
 

@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/policy/keys.h"
 
 /* Bytes of a compiled pattern that never occur in UTF-8. */

@@ -14,8 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "proto/codec/arena.h"
+#include "server/base/bytes.h"
 #include "server/policy/policy.h"
 
 enum glob_syntax {

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/base64.h"
-#include "base/timestamp.h"
+#include "server/base/base64.h"
+#include "server/base/timestamp.h"
 
 enum {
     DECIMAL = 10,

@@ -24,8 +24,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/bytes.h"
-#include "base/scope.h"
+#include "server/base/bytes.h"
+#include "server/base/scope.h"
 
 enum policy_kind {
     /* For users, groups and roles, including managed policies, boundaries and session policies. */

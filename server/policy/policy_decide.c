@@ -8,8 +8,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/limits/access.h"
+#include "server/base/must.h"
 #include "server/policy/policy_internal.h"
 
 enum { ACTION_CHARS = 256 };

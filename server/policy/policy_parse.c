@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
 #include "proto/limits/access.h"
+#include "server/base/mem.h"
 #include "server/policy/keys.h"
 #include "server/policy/policy_internal.h"
 #include "server/policy/policy_parser.h"

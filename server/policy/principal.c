@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 enum { ACCOUNT_CHARS = 12 };
 

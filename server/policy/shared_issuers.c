@@ -1,7 +1,7 @@
 #include "server/policy/shared_issuers.h"
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/policy/policy_internal.h"
 
 #define BY_CLAIM(issuer, claim, prefix)                                                            \

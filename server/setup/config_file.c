@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/system/settings.h"
 
 static const char temporary_mark[] = " # cais setup removes this line";

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 struct config_file;
 

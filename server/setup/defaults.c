@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/number.h"
 #include "proto/task/host_access.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/cli/find_manager.h"
 #include "server/manager/manager_options.h"
 #include "server/net/address.h"

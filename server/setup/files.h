@@ -5,7 +5,7 @@
 
 #include <sys/types.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append the file's content from `offset` on to `out`. Return -EFBIG if that exceeds 1 MiB. */
 int setup_file_read(const char *path, off_t offset, struct buffer *out);

@@ -6,7 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 #include "server/manager/manager_options.h"

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/cli/find_manager.h"
 #include "server/manager/manager_options.h"
 #include "server/net/local.h"

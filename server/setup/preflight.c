@@ -1,9 +1,9 @@
 #include "server/setup/preflight.h"
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/balancing/node_addresses.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/doctor/diagnosis.h"
 #include "server/machine_checks/inspect.h"
 #include "server/manager/manager_options.h"

@@ -11,9 +11,9 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/setup/files.h"
 #include "server/system/program.h"
 #include "server/system/spawn.h"

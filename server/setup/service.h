@@ -10,7 +10,7 @@
 #include <sys/types.h>
 #include <time.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/lab/proc.h"
 #include "server/setup/request.h"
 

@@ -8,10 +8,10 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/task/task_network.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"

@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/spawn.h"
 
 extern char **environ;

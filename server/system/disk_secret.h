@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum {
     DISK_SECRET_MIN = 8, /* In bytes. */

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "base/number.h"
+#include "server/base/number.h"
 
 static const struct {
     char letter;

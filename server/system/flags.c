@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/number.h"
 #include "server/system/options.h"
 #include "server/system/settings.h"
 

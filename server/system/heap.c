@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/clock.h"
 
 #pragma weak mi_collect

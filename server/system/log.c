@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/safe_text.h"
+#include "server/base/safe_text.h"
 
 enum {
     LINE_MAX_BYTES = 4096,

@@ -2,9 +2,9 @@
 
 #include <getopt.h>
 
-#include "base/mem.h"
-#include "base/suggest.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/suggest.h"
+#include "server/base/text.h"
 
 /* An argp table in the forms that getopt_long() and suggest_nearest() take. */
 struct known {

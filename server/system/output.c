@@ -3,9 +3,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/safe_text.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
+#include "server/base/text.h"
 #include "storage/files/file.h"
 
 /* Return whether these trailing bytes are an incomplete character or an incomplete CR LF. */

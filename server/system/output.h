@@ -1,6 +1,6 @@
 /*
  * Standard output and standard error for interactive commands. Much of what they print is
- * untrusted, so these streams escape everything unsafe (base/safe_text.h) except tabs and
+ * untrusted, so these streams escape everything unsafe (server/base/safe_text.h) except tabs and
  * line endings. JSON keeps its meaning. Callers must themselves mask a string that has to stay on
  * one line.
  */
@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { OUTPUT_CHARACTER_BYTES = 4 };
 

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/number.h"
+#include "server/base/err.h"
+#include "server/base/number.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <sys/types.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum {
     PROCFS_NAME_SIZE = 16, /* The kernel truncates longer names. */

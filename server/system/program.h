@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum program_outcome {
     PROGRAM_FAILED = 1, /* It could not be started, timed out, or did not exit with 0. */

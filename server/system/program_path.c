@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/scope.h"
+#include "server/base/mem.h"
+#include "server/base/scope.h"
 
 char *program_path(const char *name)
 {

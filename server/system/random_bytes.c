@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <sys/random.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 
 int random_bytes(void *out, size_t len)
 {

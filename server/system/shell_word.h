@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append one argument, quoted if necessary. */
 void shell_append_word(struct buffer *line, const char *word);

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 
 static void set_actions(const struct spawn *spawn, posix_spawn_file_actions_t *out)
 {

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <sys/stat.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum tar_choice { TAR_ADD, TAR_ADD_WITHOUT_CHILDREN, TAR_OMIT, TAR_STOP };
 

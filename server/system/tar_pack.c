@@ -6,7 +6,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/tar.h"
 #include "storage/files/file.h"
 

@@ -14,8 +14,8 @@
 #include <sys/timex.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/machine_checks/inspect.h"
 #include "server/system/flags.h"
 #include "server/system/settings.h"

@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/check.h"

@@ -1,9 +1,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/scope.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/scope.h"
 #include "server/system/clock.h"
 #include "server/worker/usage.h"
 

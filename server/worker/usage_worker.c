@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/worker/check.h"
 #include "server/worker/network/connect/connect_usage.h"
 #include "server/worker/runtime/task_dir.h"

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/task/provider.h"
 #include "proto/task/quantity.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/encryption/encryption.h"
 #include "server/encryption/key_change.h"
 #include "server/net/address.h"

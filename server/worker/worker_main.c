@@ -10,9 +10,9 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/encryption/encryption.h"
 #include "server/system/descriptors.h"
 #include "server/system/directory_lock.h"

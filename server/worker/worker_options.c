@@ -9,8 +9,6 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/number.h"
 #include "proto/arn/arn.h"
 #include "proto/balancing/node_addresses.h"
 #include "proto/efs/efs_volume.h"
@@ -24,6 +22,8 @@
 #include "proto/task/service_connect.h"
 #include "proto/task/task_network.h"
 #include "proto/task/volume.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/net/address.h"
 #include "server/net/tls/join_token.h"
 #include "server/system/settings.h"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
 #include "storage/env/seal.h"
 
 enum {

@@ -7,10 +7,10 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "storage/env/env_checksum.h"
 #include "storage/env/env_value.h"
 

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "storage/env/env.h"
 
 static const char temp_name[] = "birth.mdb";

@@ -6,7 +6,7 @@
 #include <lmdb.h>
 #include <pthread.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 #include "storage/env/env.h"
 #include "storage/env/journal.h"
 

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "storage/env/env_value.h"
 
 enum {

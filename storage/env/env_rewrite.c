@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 
 enum { COMMIT_BYTES = 4 << 20 }; /* Per transaction. */
 

@@ -7,7 +7,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "storage/env/env_internal.h"
 
 static const char name[] = "reserve";

@@ -10,11 +10,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /* The header: magic (8 bytes), version (4), checksum of the other fields (4), salt (8). A batch:
  * magic (4), checksum of what follows it (4), salt (8), transaction (8), number (8), length (4),

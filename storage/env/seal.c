@@ -8,11 +8,11 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "storage/env/decrypt_cache.h"
 
 enum {

@@ -16,8 +16,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/scope.h"
+#include "server/base/bytes.h"
+#include "server/base/scope.h"
 
 enum {
     SEAL_BYTES = 28, /* Overhead over the plaintext. */

@@ -6,7 +6,7 @@
 
 #include <dirent.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 /* Sync a directory's entries. Returns 0 or -errno. */
 int directory_sync(const char *path);

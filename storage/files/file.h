@@ -8,8 +8,8 @@
 #include <sys/types.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/scope.h"
+#include "server/base/bytes.h"
+#include "server/base/scope.h"
 
 /* ---- closing, for scope() */
 

@@ -4,11 +4,11 @@
 #include <string.h>
 #include <zstd.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "storage/logs/words.h"
 
 static const char magic[8] = "CAISLOG1";

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { LOG_STREAM_CHARS = 512 }; /* Longest stream name, as in AWS. */
 

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/sorted.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/sorted.h"
+#include "server/base/text.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 

@@ -1,7 +1,7 @@
 /* The space that each group takes in a log store. */
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "storage/logs/log_store_internal.h"
 
 struct log_sizes {

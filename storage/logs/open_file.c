@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 #include "storage/logs/log_files.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 enum { LINE_BYTES = 48 }; /* Overhead of a line besides its text. */
 

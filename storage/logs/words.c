@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 enum {
     TEXT_PER_BYTE = 64, /* Bytes of text per byte of filter. */

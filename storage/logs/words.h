@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Find the next word at or after *at, and move *at past it. Returns false if there are no more. */
 bool word_next(struct bytes text, size_t *at, struct bytes *out);

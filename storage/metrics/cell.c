@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/err.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
 
 enum { CRC_BYTES = 4 };
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
 
 enum {
     GROUP = 32,       /* Numbers per group, which share one bit width. */

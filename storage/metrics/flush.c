@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 #include "storage/metrics/cell.h"

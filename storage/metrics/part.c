@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 #include "storage/metrics/cell.h"

@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 #include "storage/metrics/cell.h"

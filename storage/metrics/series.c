@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
+#include "server/base/crc32c.h"
+#include "server/base/mem.h"
 
 enum { SLOTS_MIN = 64 };
 

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "storage/metrics/columns.h"
 #include "storage/metrics/word_index.h"
 

@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/sorted.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/sorted.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 #include "storage/metrics/cell.h"

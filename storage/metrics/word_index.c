@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
+#include "server/base/crc32c.h"
+#include "server/base/mem.h"
 
 /* With 200,000 keys that each have a unique word, a bucket holds about a dozen. */
 enum { BUCKET_COUNT = 1 << 14 };

@@ -11,11 +11,11 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "base/must.h"
-#include "base/rng.h"
 #include "proto/codec/message.h"
 #include "server/api/operator/cost/range.h"
 #include "server/api/render.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 #include "server/manager/features/cost/cost_report.h"
 
 enum { ZONES = 3, BEGIN_S = 1700006400 };

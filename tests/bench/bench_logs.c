@@ -9,9 +9,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
 #include "server/api/logs/pattern.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 #include "storage/logs/log_store.h"
 
 enum { LINE_BYTES = 120, BATCH_LINES = 5000, STREAMS = 100, GROUP = 1 };

@@ -18,9 +18,9 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 #include "storage/metrics/store.h"
 #include "tests/bench/size.h"
 

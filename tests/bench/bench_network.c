@@ -18,7 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_subnet.h"
 

@@ -14,10 +14,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
 #include "scheduler/placement/place.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 
 enum { CLUSTER = 1, ZONES = 3, LINES_MAX = 10000, DECISIONS_MAX = 100000 };
 

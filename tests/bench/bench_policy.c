@@ -7,8 +7,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/policy/managed.h"
 #include "server/policy/policy.h"
 #include "tests/bench/size.h"

@@ -17,8 +17,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/bench/size.h"
 
 enum { CONNECTIONS = 64, PACED_PER_S = 10000, BULK_BYTES = 256 << 10, USAGE = 2 };

@@ -19,9 +19,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "scheduler/placement/place.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/bench/size.h"
 
 enum {

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/pem.h"
 #include "server/net/tls/tls.h"

@@ -16,10 +16,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/services/sqs/api/bounds.h"
 #include "storage/log.h"
 

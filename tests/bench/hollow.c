@@ -15,10 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 #include "server/net/address.h"
 #include "server/system/clock.h"
 #include "server/worker/meter.h"

@@ -2,9 +2,6 @@
 
 #include <search.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/sorted.h"
 #include "proto/balancer.pb-c.h"
 #include "proto/balancing/node_addresses.h"
 #include "proto/codec/message.h"
@@ -12,6 +9,9 @@
 #include "proto/network/map_merge.h"
 #include "proto/network/map_needs.h"
 #include "proto/network/subnet_set.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/sorted.h"
 #include "server/worker/session/watch_client.h"
 
 enum {

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 #include "server/worker/usage.h"
 
 #define DIR_FORMAT "/nonexistent/%p"

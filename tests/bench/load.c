@@ -22,9 +22,9 @@
 #include <sys/random.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/address.h"
 #include "tests/bench/load.h"
 #include "tests/bench/size.h"

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/grpc/grpc_client.h"
 #include "tests/bench/load.h"
 

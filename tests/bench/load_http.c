@@ -10,10 +10,10 @@
 #include <strings.h>
 #include <time.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/sigv4/signature.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/address.h"
 #include "server/net/stream.h"
 #include "tests/bench/load.h"

@@ -23,12 +23,12 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/limits/api.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/core.h"
 #include "server/consensus/members/peers.h"
 #include "server/manager/core_loop.h"

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/bytes.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/crash/durable.h"
 
 enum { CHUNK_BYTES = 700 };

@@ -17,8 +17,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/rng.h"
-#include "base/scope.h"
+#include "server/base/rng.h"
+#include "server/base/scope.h"
 #include "tests/crash/trace.h"
 
 /* Ways for a disk or a program to break these guarantees, used to show that the test can fail. */

@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_check.h"
+#include "server/base/bytes.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/env/seal.h"
 #include "storage/files/directory.h"
 #include "storage/log.h"

@@ -20,10 +20,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/crash/disk.h"
 #include "tests/crash/durable.h"
 

@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/command.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 struct source {
     const uint8_t *at;

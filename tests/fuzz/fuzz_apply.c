@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/must.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_check.h"
+#include "server/base/must.h"
 #include "tests/fuzz/apply_ops.h"
 
 enum {

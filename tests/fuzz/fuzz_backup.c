@@ -9,11 +9,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "server/api/state/verify.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "storage/backup.h"
 #include "storage/snapshot_internal.h"
 

@@ -1,9 +1,9 @@
 /* Any CBOR, as the request of any operation, must be parsed or refused with an error message. A
  * parsed request must parse again after being printed as CBOR. */
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/wire/cbor.h"
+#include "server/base/must.h"
 #include "tests/fuzz/operations.h"
 
 enum {

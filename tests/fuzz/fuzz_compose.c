@@ -1,7 +1,7 @@
 /* Any bytes as a compose file or an environment file must be refused with a message, or give a
  * model that can be printed and planned. */
-#include "base/must.h"
 #include "proto/codec/yaml_json.h"
+#include "server/base/must.h"
 #include "server/cli/compose/plan/plan.h"
 #include "server/cli/compose/read/read.h"
 #include "server/cli/compose/read/schema.h"

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/must.h"
 #include "server/api/cloudmap/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/must.h"
 #include "server/manager/features/dns/dns_answer.h"
 
 static struct dns_answerer *oracle;

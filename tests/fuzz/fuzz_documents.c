@@ -1,12 +1,12 @@
 /* Documents that clients send inside their requests. Any document must be refused with an error
  * message, or be usable. */
-#include "base/base64.h"
-#include "base/utf8.h"
 #include "proto/codec/message.h"
 #include "server/api/acm/pem.h"
 #include "server/api/ec2/instances/user_data.h"
 #include "server/api/iam/changes/trust.h"
 #include "server/api/sts/jwt.h"
+#include "server/base/base64.h"
+#include "server/base/utf8.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/http/unzip.h"
 #include "server/policy/policy.h"

@@ -4,9 +4,9 @@
 #include <openssl/evp.h>
 #include <sys/stat.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
 #include "proto/cron/time_zone.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
 #include "server/cli/connection/aws_profile.h"
 #include "server/manager/quarantine.h"
 #include "server/services/s3/manager/s3_store.h"

@@ -1,10 +1,10 @@
 /* Any form, as the request of any operation, must be parsed or refused with an error message. A
  * parsed request must print as XML. */
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/wire/form.h"
 #include "proto/wire/xml.h"
+#include "server/base/must.h"
 #include "tests/fuzz/operations.h"
 
 static void parse_form(const struct operation *operation, struct bytes form)

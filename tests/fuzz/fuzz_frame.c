@@ -3,8 +3,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/limits/consensus.h"
+#include "server/base/must.h"
 #include "server/net/grpc/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

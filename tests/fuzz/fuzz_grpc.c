@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/net/grpc/grpc_session.h"
 
 enum { HELD_MAX = 64, ROUNDS_MAX = 64 };

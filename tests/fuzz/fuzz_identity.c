@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/identity.h"
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/must.h"
 #include "server/api/state/tables.h"
+#include "server/base/must.h"
 #include "storage/env/env.h"
 #include "storage/env/journal.h"
 #include "storage/log.h"

@@ -4,12 +4,12 @@
  */
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/secrets.pb-c.h"
+#include "server/base/must.h"
 
 static const ProtobufCMessageDescriptor *const types[] = {
     &ecs__register_task_definition_request__descriptor,

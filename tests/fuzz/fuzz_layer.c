@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/hex.h"
+#include "server/base/hex.h"
 #include "server/worker/files/unpack.h"
 #include "server/worker/images/image_layer.h"
 #include "server/worker/runtime/tree.h"

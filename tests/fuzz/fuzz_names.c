@@ -2,7 +2,7 @@
  * worker's reply must match that query and stay within the size limit. */
 #include <string.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/worker/network/names/dns_reply.h"
 
 static void must_answer(struct dns_query *query, struct buffer *answer)

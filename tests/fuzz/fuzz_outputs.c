@@ -4,10 +4,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "base/number.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
+#include "server/base/base64.h"
+#include "server/base/number.h"
 #include "server/lab/load/entry.h"
 #include "server/machine_checks/input_rules.h"
 #include "server/manager/features/acm/acme.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/must.h"
 #include "server/api/state/tables.h"
+#include "server/base/must.h"
 #include "server/consensus/raft/raft_internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -2,7 +2,7 @@
  * split. */
 #include <stdlib.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/manager/http/sessions/data_channel.h"
 #include "server/manager/http/sessions/websocket.h"
 

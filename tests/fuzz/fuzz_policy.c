@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/policy/policy.h"
 
 enum { VALUES_MAX = 4 };

@@ -3,9 +3,9 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudtrail/lookup.h"
+#include "server/base/must.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/route53.pb-c.h"
 #include "proto/wire/rest.h"
 #include "proto/wire/xml_parse.h"
+#include "server/base/must.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

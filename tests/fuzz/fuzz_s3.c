@@ -2,8 +2,8 @@
  * request must be the one that was authorized. */
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/services/s3/api/api.h"
 #include "server/services/s3/manager/s3_body.h"
 

@@ -2,8 +2,8 @@
  * report, they must be refused or be usable for comparison. */
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/report/compare.h"
 #include "server/lab/report/report.h"
 #include "server/lab/report/result.h"

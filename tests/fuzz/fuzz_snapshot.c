@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
-#include "base/must.h"
+#include "server/base/crc32c.h"
+#include "server/base/must.h"
 #include "storage/snapshot.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/must.h"
 #include "proto/limits/consensus.h"
 #include "server/api/state/tables.h"
+#include "server/base/must.h"
 #include "server/manager/remote/usage.h"
 
 #define WORKER "0123456789abcdef0123456789abcdef"

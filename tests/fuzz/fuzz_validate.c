@@ -4,12 +4,12 @@
  */
 #include <stdlib.h>
 
-#include "base/must.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/task/task_definition.h"
+#include "server/base/must.h"
 #include "tests/fuzz/operations.h"
 
 static void measure(Ecs__RegisterTaskDefinitionRequest *spec)

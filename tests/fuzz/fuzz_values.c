@@ -2,9 +2,6 @@
  * can be printed must parse to the same again. */
 #include <netdb.h>
 
-#include "base/safe_text.h"
-#include "base/timestamp.h"
-#include "base/utf8.h"
 #include "proto/arn/arn.h"
 #include "proto/arn/arn_resource.h"
 #include "proto/codec/outline.h"
@@ -26,6 +23,9 @@
 #include "server/api/iam/names.h"
 #include "server/api/iam/oidc/api.h"
 #include "server/api/ssm/names.h"
+#include "server/base/safe_text.h"
+#include "server/base/timestamp.h"
+#include "server/base/utf8.h"
 #include "server/cli/client.h"
 #include "server/consensus/members/member.h"
 #include "server/lab/clients/aws_proxy.h"

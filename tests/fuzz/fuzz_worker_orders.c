@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/worker/session/task_table.h"
 #include "server/worker/spec/spec.h"
 

@@ -3,9 +3,9 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/wire/xml.h"
+#include "server/base/must.h"
 #include "tests/fuzz/operations.h"
 
 enum { DEPTH_MAX = 128 };

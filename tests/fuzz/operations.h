@@ -7,9 +7,9 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
 #include "server/api/operation.h"
+#include "server/base/crc32c.h"
+#include "server/base/mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

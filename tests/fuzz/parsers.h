@@ -7,10 +7,10 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 
 /* Each string is an allocation of its own, so that a read past its end is detected. A parser may
  * modify them. */

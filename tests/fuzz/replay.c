@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/rng.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 
 enum {
     SEED_BYTES = 1 << 16,

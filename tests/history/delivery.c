@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 /* All operations on a message: its sends, then each receive followed by its deletes. */
 struct message {

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "tests/history/delivery.h"
 
 static bool parse(const char *text, struct delivery_op *out)

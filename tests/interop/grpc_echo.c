@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <uv.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/net/address.h"
 #include "tests/interop/grpc_echo.h"
 

@@ -14,8 +14,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/policy/policy.h"
 
 enum { POLICIES_MAX = 32, KEYS_MAX = 32, VALUES_MAX = 16 };

@@ -96,7 +96,7 @@ TIDY = (  # path, text, what is said of it; None: nothing.
 LAYERS = (
     ("storage/env/a.c", '#include "proto/limits.h"\n#include <lmdb.h>\n', None),
     ("scheduler/a.c", '#include "storage/env/env.h"\n', "scheduler may not use storage"),
-    ("base/a.c", '#include "proto/limits.h"\n', "base may not use proto"),
+    ("server/base/a.c", '#include "proto/limits.h"\n', "base may not use proto"),
     ("server/worker/a.c", '#include "server/consensus/core/call.h"\n', "server/worker may not use server/manager"),
     ("server/worker/a.c", '#include "storage/env/env.h"\n', None),
     ("server/net/a.c", '#include "storage/files/file.h"\n', None),

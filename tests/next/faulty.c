@@ -15,14 +15,14 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "base/err.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "server/api/ecs/api.h"
 #include "server/api/logs/pattern.h"
 #include "server/api/operation.h"
 #include "server/api/render.h"
 #include "server/api/state/apply.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/manager/features/dns/dns_answer.h"
 
 #define WRAP(name) __typeof__(name) __real_##name, __wrap_##name

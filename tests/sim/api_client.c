@@ -2,12 +2,12 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/json.h"
 #include "proto/codec/problem.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/sim/serve.h"
 #include "tests/sim/world.h"
 

@@ -3,14 +3,14 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/timestamp.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/application_autoscaling/tables.h"
 #include "server/api/cloudwatch/alarms/tables.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/timestamp.h"
 #include "server/services/events/api/names.h"
 #include "server/services/events/api/tables.h"
 #include "server/services/sns/api/tables.h"

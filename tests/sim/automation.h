@@ -13,9 +13,9 @@
  */
 #pragma once
 
-#include "base/rng.h"
 #include "proto/command.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "server/base/rng.h"
 #include "storage/env/env.h"
 
 struct automation;

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/json.h"
 #include "server/api/elbv2/targets.h"
 #include "server/api/operation.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/features/balancing/verdicts.h"
 #include "tests/sim/idmap.h"
 #include "tests/sim/serve.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/command.pb-c.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/sim/check_internal.h"
 
 /* Causes come before consequences: the first checker to object to a fact names the violation. */

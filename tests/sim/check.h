@@ -59,7 +59,7 @@
  */
 #pragma once
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "tests/sim/fact.h"
 
 struct check;

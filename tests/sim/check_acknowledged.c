@@ -9,8 +9,8 @@
  */
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "proto/history/linear.h"
+#include "server/base/mem.h"
 #include "tests/sim/check_internal.h"
 
 enum {

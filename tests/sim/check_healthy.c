@@ -8,8 +8,8 @@
  */
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "proto/state.pb-c.h"
+#include "server/base/mem.h"
 #include "tests/sim/check_internal.h"
 
 struct healthy {

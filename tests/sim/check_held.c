@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "tests/sim/check_internal.h"
 
 struct volume {

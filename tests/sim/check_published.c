@@ -4,7 +4,7 @@
  */
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "tests/sim/check_internal.h"
 
 /* What one source has emitted, oldest first. */

@@ -21,8 +21,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/state.pb-c.h"
+#include "server/base/mem.h"
 #include "tests/sim/check_internal.h"
 
 enum { ZONES_MAX = 16, ZONE_CHARS = 64 };

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 struct size {
     int32_t cpu, memory;

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/unpacking.h"
 #include "proto/command.pb-c.h"
+#include "server/base/mem.h"
 
 /* Return the name of a command's body message, or "?" if it has none. */
 static const char *body_name(const Command__Command *command)

@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* The caller frees the result. */
 char *command_text(struct bytes packed);

@@ -2,8 +2,8 @@
 
 #include <errno.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/env/env.h"
 
 enum {

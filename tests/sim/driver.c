@@ -1,8 +1,8 @@
 #include "tests/sim/driver.h"
 
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/codec/json.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/manager/http/composed.h"
 #include "server/system/log.h"
 #include "tests/sim/sim_manager_internal.h"

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/endian.h"
-#include "base/hex.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/endian.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 
 enum field_type {
     FIELD_NUMBER,

@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
 #include "proto/command.pb-c.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_check.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "storage/log.h"
 
 enum {

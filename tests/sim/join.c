@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/operator/tokens.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/members/peers.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"

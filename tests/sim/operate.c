@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/operator.pb-c.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/sim/serve.h"
 
 enum { CONNECT_US = 2000 * SIM_MS };

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "tests/sim/net.h"
 
 struct operate;

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "proto/state.pb-c.h"
+#include "server/base/mem.h"
 
 void picture_init(struct picture *picture)
 {

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/sqs.pb-c.h"
+#include "server/base/must.h"
 #include "server/services/sqs/api/tables.h"
 #include "tests/sim/idmap.h"
 

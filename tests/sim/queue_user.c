@@ -3,12 +3,12 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/json.h"
 #include "proto/codec/problem.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/operation.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/services/sqs/api/tables.h"
 
 enum {

@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { SCRIPT_FAILURE_CHARS = 400 };
 

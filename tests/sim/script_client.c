@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "tests/sim/script_internal.h"
 
 enum { RESPONSE_TIMEOUT_US = 20 * SIM_S, COUNT_DEFAULT = 1 };

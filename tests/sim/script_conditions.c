@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/instance/flapping.h"
 #include "server/api/elbv2/configuration_group.h"
 #include "server/api/state/tables.h"
+#include "server/base/must.h"
 #include "tests/sim/script_internal.h"
 
 /* ---- a service */

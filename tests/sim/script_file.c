@@ -9,9 +9,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/sim/script.h"
 
 enum { CONTEXT = 3, LINES_MAX = 4000, CPU_SECONDS_MAX = 120, DIR_CHARS = 40 };

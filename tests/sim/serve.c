@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "server/api/operation.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /* An incoming connection. Its calls may outlive it. */
 struct connection {

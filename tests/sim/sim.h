@@ -13,8 +13,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "base/list.h"
-#include "base/rng.h"
+#include "server/base/list.h"
+#include "server/base/rng.h"
 
 enum {
     SIM_MS = 1000, /* Time is in microseconds since the simulation started. */

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/sim/client_other.h"
 #include "tests/sim/client_request.h"
 #include "tests/sim/queue_user.h"

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/call_wait.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/alarms/alarms.h"

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/lease.pb-c.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/dispatch/rpc.h"
 #include "server/worker/session/session.h"
 

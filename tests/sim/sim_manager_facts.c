@@ -5,12 +5,12 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/ecs.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "storage/log.h"
 #include "tests/sim/check.h"
 #include "tests/sim/command_text.h"

@@ -1,10 +1,10 @@
 /* Derives FACT_GIVEN_UP, by comparing the tasks of lost workers before and after a command. */
 #include <sys/param.h>
 
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
+#include "server/base/must.h"
 #include "tests/sim/sim_manager_internal.h"
 
 static void watch(struct sim_manager *manager, uint64_t task_seq)

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/operator.pb-c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/sim/sim_manager_internal.h"
 #include "tests/sim/workload_capacity.h"
 

@@ -3,7 +3,7 @@
  */
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "tests/sim/sim_manager_internal.h"
 
 struct answer {

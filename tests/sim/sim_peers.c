@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/consensus.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/members/peers.h"
 
 enum {

@@ -9,8 +9,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/peer.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/consensus/members/member.h"
 #include "tests/sim/net.h"
 

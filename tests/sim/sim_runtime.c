@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
 #include "proto/task/lease.h"
 #include "proto/task/volume.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/worker/session/report.h"
 #include "tests/sim/idmap.h"
 #include "tests/sim/sim_clock.h"

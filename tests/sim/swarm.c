@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 enum {
     NOISE_MIN_S = 600,

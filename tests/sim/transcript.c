@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/sim/sim_manager.h"
 
 enum { ID_CHARS = 32, NAME_CHARS = 8 };

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "tests/sim/fact.h"
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_plan.h"

@@ -12,8 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "server/system/log.h"
 #include "tests/sim/world.h"
 

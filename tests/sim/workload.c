@@ -2,10 +2,10 @@
 
 #include <stdarg.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/sim/workload_backups.h"
 #include "tests/sim/workload_capacity.h"
 #include "tests/sim/workload_certificates.h"

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/features/backups/backup_directory.h"
 #include "server/manager/features/backups/backups.h"
 #include "server/system/program.h"

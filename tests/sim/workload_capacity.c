@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/features/capacity/capacity_scaler.h"
 #include "server/system/program.h"
 #include "tests/sim/api_client.h"

@@ -2,8 +2,8 @@
  * limit certificates, so a leader may take that step only once. */
 #include "tests/sim/workload_certificates.h"
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 #include "server/manager/features/acm/attempt.h"
 #include "server/manager/features/acm/issuer.h"
 #include "tests/sim/api_client.h"

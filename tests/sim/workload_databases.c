@@ -3,8 +3,8 @@
  * ends when the instance is deleted. */
 #include "tests/sim/workload_databases.h"
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/services/rds/api/parts.h"
 #include "server/services/rds/manager/databases.h"
 #include "tests/sim/api_client.h"

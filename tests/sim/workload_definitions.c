@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/ecs/tables.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/features/definition_cleanup/unused_definitions.h"
 #include "tests/sim/api_client.h"
 #include "tests/sim/sim_controllers.h"

@@ -2,13 +2,13 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/fis_state.pb-c.h"
 #include "proto/logs.pb-c.h"
 #include "server/api/kit/table.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/members/peer_query.h"
 #include "server/services/fis/manager/experiments.h"
 #include "tests/sim/api_client.h"

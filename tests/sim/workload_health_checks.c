@@ -1,7 +1,7 @@
 /* The work is to change the verdict after the endpoint has changed. Its steps are probes. */
 #include "tests/sim/workload_health_checks.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/services/route53/manager/health_checks.h"
 #include "tests/sim/api_client.h"
 #include "tests/sim/sim_controllers.h"

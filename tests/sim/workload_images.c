@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/services/ecr/api/tables.h"
 #include "server/services/ecr/manager/image_expiry.h"
 #include "tests/sim/api_client.h"

@@ -1,6 +1,6 @@
 #include "tests/sim/workload_leases.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "tests/sim/api_client.h"
 #include "tests/sim/world.h"
 

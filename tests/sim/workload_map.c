@@ -2,8 +2,6 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_merge.h"
 #include "proto/network/map_scope.h"
@@ -11,6 +9,8 @@
 #include "server/api/ec2/map/map_index.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "tests/sim/api_client.h"
 #include "tests/sim/idmap.h"
 #include "tests/sim/sim_manager_internal.h"

@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/cloudwatch/metric.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/features/metrics/measurer.h"
 #include "server/manager/features/metrics/metric_answers.h"
 #include "server/manager/features/prometheus/remote_write.h"

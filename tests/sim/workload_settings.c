@@ -4,11 +4,11 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "server/api/operator/settings/catalog.h"
 #include "server/api/operator/settings/stored.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/manager/components/lifecycle.h"
 #include "server/manager/manager_internal.h"
 #include "server/manager/settings/sync.h"

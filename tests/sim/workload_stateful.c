@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "tests/sim/api_client.h"
 #include "tests/sim/world.h"
 

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "server/api/render.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/inventory.h"
 #include "server/api/volumes/orders.h"
+#include "server/base/must.h"
 #include "server/manager/features/volumes/volume_jobs.h"
 #include "server/services/efs/api/tables.h"
 #include "storage/log.h"

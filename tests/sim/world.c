@@ -5,9 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/limits/ecs.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/log.h"
 #include "tests/sim/client_other.h"
 #include "tests/sim/faults.h"

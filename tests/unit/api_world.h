@@ -18,10 +18,10 @@
 #include <sys/time.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "server/api/operation.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
 #include "server/manager/http/http_server.h"
 #include "tests/unit/cases.h"
 

@@ -12,10 +12,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_check.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 struct world {

@@ -16,9 +16,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/worker/balancer/haproxy/master_request.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/node.h"

@@ -13,10 +13,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_check.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core.h"
 
 #ifndef WORLD_CORES /* 1 to 3. */

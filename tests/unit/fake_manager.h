@@ -7,9 +7,9 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_server.h"
 #include "tests/unit/loop.h"

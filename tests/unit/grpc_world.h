@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_client.h"
 #include "server/net/stream.h"

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/faults/lab_inventory.h"
 #include "server/worker/runtime/task_dir.h"
 #include "tests/unit/scratch.h"

@@ -15,9 +15,9 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#include "base/bytes.h"
-#include "base/hex.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 
 enum { LAYOUT_LAYER_BYTES = 1 << 20, LAYOUT_ENTRIES = 8 };
 

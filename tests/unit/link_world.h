@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/session/manager_link.h"
 
 static struct buffer link_log;

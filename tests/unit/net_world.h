@@ -24,7 +24,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/program.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_namespace.h"

@@ -3,9 +3,9 @@
  */
 #pragma once
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_merge.h"
+#include "server/base/mem.h"
 #include "server/worker/network/routes/overlay.h"
 
 enum {

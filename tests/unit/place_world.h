@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "scheduler/placement/place.h"
+#include "server/base/mem.h"
 
 #define PLACE_CLUSTER 1u
 

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/list.h"
-#include "base/mem.h"
 #include "server/api/state/tables.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 #include "server/consensus/raft/raft_node.h"
 #include "tests/unit/cases.h"
 

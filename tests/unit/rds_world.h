@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "base/text.h"
 #include "proto/codec/json.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/manager/plan.h"
 #include "tests/unit/apply_world.h"

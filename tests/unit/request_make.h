@@ -10,11 +10,11 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/must.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/printed.h"
 #include "proto/ecs.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/must.h"
 #include "tests/unit/request_pool.h"
 
 struct generator {

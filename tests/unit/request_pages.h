@@ -6,9 +6,9 @@
 #include <check.h>
 #include <jansson.h>
 
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "server/api/kit/rules.h"
+#include "server/base/text.h"
 #include "server/manager/http/http_internal.h"
 
 enum { LARGE_PAGE = 100, PAGES_MAX = 1000 };

@@ -13,9 +13,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 
 enum { POOL_NAMES = 1024, NOUN_BYTES = 64, NAME_BYTES = 600 };
 

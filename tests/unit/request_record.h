@@ -7,10 +7,10 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/cloudtrail/lookup.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
 #include "server/manager/features/audit/audit_record.h"
 
 enum { RECORD_MAX_BYTES = 64 << 10 };

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "scheduler/schedule.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 #define WORLD_CLUSTER   1u
 #define WORLD_WORKERS   16u

@@ -16,7 +16,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/supervisor/fork_server.h"

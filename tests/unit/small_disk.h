@@ -10,7 +10,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "storage/files/file.h"
 
 /* Mount a private /tmp that disappears with the test's process. */

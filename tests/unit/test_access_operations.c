@@ -3,7 +3,7 @@
  * resource tag, request tag or condition key must not reach the core; one allowed by a narrow
  * policy must.
  */
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/policy/catalog.h"
 #include "tests/unit/access_rows.h"
 

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "server/api/operator/tokens.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core.h"
 #include "server/consensus/members/peers.h"
 #include "server/net/tls/join_token.h"

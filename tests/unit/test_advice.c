@@ -1,7 +1,7 @@
 /* Test how advised commands are completed, and the quoting of their arguments. */
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/advice.h"
 #include "server/system/shell_word.h"
 #include "tests/unit/cases.h"

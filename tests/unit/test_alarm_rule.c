@@ -1,10 +1,10 @@
 /* Rules of composite alarms. */
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/rule.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 /* Alarms whose names start with "a" are in ALARM, those with "o" are OK, and all others have

@@ -2,10 +2,10 @@
 #include <ftw.h>
 #include <time.h>
 
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudwatch/alarms/tables.h"
+#include "server/base/text.h"
 #include "server/manager/features/alarms/alarms_scan.h"
 #include "server/manager/features/metrics/metrics.h"
 #include "server/manager/features/scaling/forecast.h"

@@ -1,8 +1,8 @@
 /* Tests Certificate Manager's operations as clients send them. */
-#include "base/base64.h"
-#include "base/text.h"
 #include "server/api/acm/order.h"
 #include "server/api/elbv2/tables_write.h"
+#include "server/base/base64.h"
+#include "server/base/text.h"
 #include "server/manager/features/acm/attempt.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"

@@ -6,8 +6,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "proto/limits/rpc.h"
+#include "server/base/mem.h"
 #include "server/manager/remote/task_api.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_server.h"

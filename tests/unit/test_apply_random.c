@@ -1,5 +1,5 @@
 /* Apply long random command sequences, as fuzzing does, for a fixed number of seeds. */
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "tests/fuzz/apply_ops.h"
 #include "tests/unit/apply_world.h"
 

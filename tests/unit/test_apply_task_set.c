@@ -1,6 +1,6 @@
 /* Test task sets of EXTERNAL services: creating, scaling, making primary and deleting. */
-#include "base/text.h"
 #include "server/api/ecs/api.h"
+#include "server/base/text.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/cases.h"
 

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "server/api/cloudtrail/lookup.h"
+#include "server/base/mem.h"
 #include "server/manager/features/audit/audit_trail.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"

@@ -2,7 +2,7 @@
 #include <openssl/x509v3.h>
 #include <string.h>
 
-#include "base/hex.h"
+#include "server/base/hex.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/pki.h"
 

@@ -1,6 +1,6 @@
 /* Tests Auto Scaling groups and what they refer to, with the leader's decisions but no machines. */
-#include "base/base64.h"
 #include "server/api/ec2/instances/user_data.h"
+#include "server/base/base64.h"
 #include "server/manager/core_loop.h"
 #include "server/services/autoscaling/manager/group_plan.h"
 #include "tests/unit/access_world.h"

@@ -1,5 +1,5 @@
 /* Tests which hosts a lab's proxy takes for AWS's. No connections are made. */
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/clients/aws_proxy.h"
 #include "server/lab/clients/client_files.h"
 #include "tests/unit/cases.h"

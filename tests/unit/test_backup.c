@@ -12,13 +12,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/mem.h"
 #include "proto/level/level.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/verify.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
 #include "storage/backup.h"
 #include "tests/unit/backup_format_1.h"
 #include "tests/unit/cases.h"

@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 #include "server/manager/features/backups/backup_directory.h"
 #include "server/manager/features/backups/backup_target.h"
 #include "storage/backup.h"

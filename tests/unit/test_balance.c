@@ -1,6 +1,6 @@
 /* Test that a returning zone is rebalanced, without dropping below the desired count, and that
  * moves eventually stop. */
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 

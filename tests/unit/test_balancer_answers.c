@@ -3,7 +3,7 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/health/probe_text.h"
 #include "tests/unit/cases.h"

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 
 enum { TARGETS = 12, STEPS = 20000 };

@@ -3,7 +3,7 @@
 
 #include "server/worker/balancer/traffic.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 enum { GROUP = 7 };

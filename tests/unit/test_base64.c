@@ -1,7 +1,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/base64.h"
+#include "server/base/base64.h"
 #include "tests/unit/cases.h"
 
 /* Test vectors from RFC 4648. */

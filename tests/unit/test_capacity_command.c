@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/features/capacity/capacity_command.h"
 #include "server/system/log.h"
 #include "tests/unit/cases.h"

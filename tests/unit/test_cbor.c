@@ -2,8 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
 #include "proto/application_autoscaling.pb-c.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
@@ -11,6 +9,8 @@
 #include "proto/ecs.pb-c.h"
 #include "proto/secrets.pb-c.h"
 #include "proto/wire/cbor.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 /* The caller frees the result. */

@@ -2,8 +2,8 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/files/secret_mounts.h"
 #include "server/worker/runtime/channel_files.h"
 #include "server/worker/runtime/channels.h"

@@ -1,7 +1,7 @@
 /* Test how a worker's DNS server handles queries and the managers' answers, without sockets. */
 #include <ldns/ldns.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/network/names/answer_cache.h"
 #include "server/worker/network/names/cluster_names.h"
 #include "server/worker/network/names/dns_reply.h"

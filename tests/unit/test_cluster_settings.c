@@ -1,9 +1,9 @@
 /* Tests how the cluster adopts flags, and how a manager combines its flags with the settings. */
 #include <stdio.h>
 
-#include "base/text.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/operator/settings/catalog.h"
+#include "server/base/text.h"
 #include "server/manager/settings/resolve.h"
 #include "tests/unit/cases.h"
 

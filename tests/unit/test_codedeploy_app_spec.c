@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 #define YAML(more)                                                                                 \

@@ -1,8 +1,8 @@
 /* No key of a compose file is dropped: each one in the schema changes the plan, gets a note, or is
  * refused. */
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/yaml_json.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/plan.h"
 #include "server/cli/compose/read/read.h"
 #include "server/cli/compose/read/schema.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/network/conditions/traffic.h"
 #include "server/lab/network/processes/port_table.h"

@@ -1,6 +1,6 @@
 #include <check.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/setup/config_file.h"
 #include "server/setup/defaults.h"
 #include "tests/unit/cases.h"

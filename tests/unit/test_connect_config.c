@@ -2,7 +2,7 @@
  * statistics. */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/network/connect/connect_config.h"
 #include "server/worker/network/connect/connect_proxy.h"

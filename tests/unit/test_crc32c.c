@@ -1,6 +1,6 @@
 /* Tests that every way of computing CRC-32C gives the standard result. */
-#include "base/crc32c.h"
-#include "base/rng.h"
+#include "server/base/crc32c.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 
 TEST(it_has_the_standard_check_value)

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/certificates/credentials.h"
 #include "storage/env/seal.h"
 #include "tests/unit/cases.h"

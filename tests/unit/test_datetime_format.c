@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 static bool begins(const char *format, const char *line)

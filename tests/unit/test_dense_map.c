@@ -1,7 +1,7 @@
 #include <check.h>
 
-#include "base/rng.h"
 #include "scheduler/view/dense_map.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 
 enum { SEQS = 200 };

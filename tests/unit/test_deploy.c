@@ -1,7 +1,7 @@
 #include <check.h>
 
-#include "base/rng.h"
 #include "scheduler/service/rolling_update.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 
 /* Percentages are min/max. Counts are the pending, running and stopping tasks of the primary

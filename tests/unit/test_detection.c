@@ -1,6 +1,6 @@
 /* Test the pure decisions of failure detection: verdicts on workers and clocks, and the election
  * timeout. */
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "server/manager/detection/clock_vote.h"
 #include "server/manager/detection/election_timer.h"
 #include "server/manager/detection/liveness.h"

@@ -1,5 +1,5 @@
 /* Tests for what `cais doctor` concludes from listings and clocks. */
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/doctor/checklist.h"
 #include "server/cli/doctor/diagnosis.h"
 #include "server/cli/reply.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/disk_secret.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"

@@ -2,9 +2,9 @@
 
 #include <signal.h>
 
-#include "base/bytes.h"
 #include "proto/codec/message.h"
 #include "proto/level/level.h"
+#include "server/base/bytes.h"
 #include "server/worker/spec/docker_check.h"
 #include "tests/unit/cases.h"
 

@@ -1,10 +1,10 @@
 /* Tests what `cais doctor` reports about an upgrade, and about the targets of rules and schedules.
  */
-#include "base/text.h"
 #include "server/api/acm/tables.h"
 #include "server/api/elbv2/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/doctor/upgrade.h"
+#include "server/base/text.h"
 #include "server/services/efs/api/tables.h"
 #include "server/services/events/api/api.h"
 #include "tests/unit/events_world.h"

@@ -1,10 +1,10 @@
 /* Test the Elastic Container Registry API with requests as clients send them. */
 #include <time.h>
 
-#include "base/base64.h"
 #include "proto/ecr.pb-c.h"
 #include "proto/limits/registry.h"
 #include "server/api/sts/session.h"
+#include "server/base/base64.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 

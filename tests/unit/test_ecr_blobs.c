@@ -1,8 +1,8 @@
 /* Test a manager's files of stored images. */
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/services/ecr/manager/blob_store.h"
 #include "server/system/clock.h"
 #include "storage/files/file.h"

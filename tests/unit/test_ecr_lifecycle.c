@@ -1,6 +1,6 @@
 /* Tests which images a lifecycle policy expires, and which policies are refused. */
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/services/ecr/api/lifecycle.h"
 #include "tests/unit/cases.h"
 

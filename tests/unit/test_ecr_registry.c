@@ -1,8 +1,8 @@
 /* Test the proxy to the operator's registry against a mock registry: what is forwarded, and what
  * clients receive. */
-#include "base/base64.h"
 #include "proto/limits/api.h"
 #include "server/api/sts/session.h"
+#include "server/base/base64.h"
 #include "server/manager/http/http_internal.h"
 #include "server/services/ecr/manager/component.h"
 #include "server/services/ecr/manager/image_registry.h"

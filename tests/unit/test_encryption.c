@@ -5,8 +5,8 @@
 #include <signal.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/encryption/encryption.h"
 #include "server/encryption/key_change.h"
 #include "storage/env/env_rewrite.h"

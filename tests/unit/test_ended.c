@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/system/log.h"
 #include "server/worker/logs/shipping.h"
 #include "server/worker/runtime/cleanup.h"

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/remote/enter_main.h"
 #include "server/worker/remote/terminal.h"
 #include "server/worker/runtime/task_dir.h"

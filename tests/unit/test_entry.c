@@ -3,7 +3,7 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/load/listener_rules.h"
 #include "tests/unit/cases.h"
 

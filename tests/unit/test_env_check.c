@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
 #include "server/api/state/verify.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
 #include "storage/env/env.h"
 #include "storage/env/env_checksum.h"
 #include "storage/verify_records.h"

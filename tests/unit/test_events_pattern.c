@@ -1,7 +1,7 @@
 /* Tests for event patterns and paths into events. ' stands for ". */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/services/events/api/json/event_json.h"
 #include "server/services/events/api/json/pattern.h"
 #include "tests/unit/cases.h"

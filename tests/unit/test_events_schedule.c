@@ -1,6 +1,6 @@
 /* Test the Scheduler API, and when schedules and rules run. The test clock starts at
  * 2023-11-14T22:13:20Z. */
-#include "base/timestamp.h"
+#include "server/base/timestamp.h"
 #include "tests/unit/events_world.h"
 
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS };

@@ -2,9 +2,9 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/exit_codes.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 enum { MAX_CODES = 8, END = -1 };

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/explore/search.h"
 #include "tests/unit/cases.h"
 

@@ -1,5 +1,5 @@
 /* Tests for the order in which queued requests are served, and for whose requests are shed. */
-#include "base/fair_queue.h"
+#include "server/base/fair_queue.h"
 #include "tests/unit/cases.h"
 
 enum { HEAVY = 1, LIGHT = 2, LARGE = 100 * FAIR_ITEM_BYTES };

@@ -7,8 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/fatal_note.h"
 #include "server/manager/crash_handler.h"
 #include "tests/unit/cases.h"

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/find_manager.h"
 #include "server/net/local.h"
 #include "tests/unit/cases.h"

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "server/lab/network/nodes/flow.h"
 #include "tests/unit/cases.h"
 

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/format.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/format.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 static void check_as_libc(const char *format, ...) __attribute__((format(printf, 1, 2)));

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
 #include "proto/limits/consensus.h"
+#include "server/base/endian.h"
 #include "server/net/grpc/frame.h"
 #include "tests/unit/cases.h"
 

@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/oci/gpus.h"
 #include "server/worker/oci/oci_edits.h"
 #include "server/worker/runtime/tree.h"

@@ -1,7 +1,7 @@
 #include <check.h>
 
-#include "base/rng.h"
 #include "scheduler/view/view_internal.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 
 enum { WORKERS = 70, STEPS = 2000 };

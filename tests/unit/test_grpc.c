@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
 #include "proto/limits/rpc.h"
+#include "server/base/endian.h"
 #include "server/net/grpc/grpc.h"
 #include "tests/unit/cases.h"
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
 #include "proto/limits/rpc.h"
+#include "server/base/endian.h"
 #include "server/net/grpc/grpc_session.h"
 #include "tests/interop/grpc_echo.h"
 #include "tests/unit/cases.h"

@@ -6,9 +6,9 @@
 #include <signal.h>
 #include <stdatomic.h>
 
-#include "base/must.h"
 #include "server/api/operation.h"
 #include "server/api/render.h"
+#include "server/base/must.h"
 #include "server/manager/crash_handler.h"
 #include "server/manager/guard.h"
 #include "server/system/log.h"

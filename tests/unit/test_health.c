@@ -3,7 +3,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "tests/unit/cases.h"
 
 enum { BEGAN_MS = 1000 };

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "tests/unit/cases.h"
 
 /* "|" separates the elements. */

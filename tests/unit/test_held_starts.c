@@ -2,8 +2,8 @@
  * handled. */
 #include <netinet/in.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
+#include "server/base/text.h"
 #include "server/net/stream.h"
 #include "server/worker/runtime/api_get.h"
 #include "server/worker/runtime/held_starts.h"

@@ -10,7 +10,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 

@@ -4,8 +4,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/network/conditions/http_filter.h"
 #include "tests/unit/cases.h"

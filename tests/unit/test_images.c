@@ -6,8 +6,8 @@
 #include <lmdb.h>
 #include <stdatomic.h>
 
-#include "base/crc32c.h"
 #include "proto/limits/consensus.h"
+#include "server/base/crc32c.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_world.h"
 

@@ -1,5 +1,5 @@
 /* Tests for predicting a firewall's verdict. Rules are written as nft 1.0 prints them. */
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/machine_checks/input_rules.h"
 #include "tests/unit/cases.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/consensus/members/inquiries.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/loop.h"

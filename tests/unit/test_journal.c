@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "storage/env/journal.h"
 #include "tests/unit/cases.h"
 

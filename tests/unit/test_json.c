@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/application_autoscaling.pb-c.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
@@ -15,6 +14,7 @@
 #include "proto/limits/api.h"
 #include "proto/oci.pb-c.h"
 #include "proto/secrets.pb-c.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 static struct bytes text(const char *s)

@@ -4,7 +4,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/faults/target.h"
 #include "tests/unit/cases.h"
 

@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/lab_commands.h"
 #include "server/lab/lab_dir.h"
 #include "server/lab/ready.h"

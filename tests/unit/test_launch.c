@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/operator/settings/catalog.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/lab/launch.h"
 #include "tests/unit/cases.h"
 

@@ -1,12 +1,12 @@
 /* Tests which messages a cluster's level allows (proto/level/level.h). */
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "proto/application_autoscaling.pb-c.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/command.pb-c.h"
 #include "proto/level/level.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 /* Pretend that these were added at later levels. */

@@ -11,7 +11,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/load/load.h"
 #include "server/lab/rehearsal/http_check.h"
 #include "server/net/response_parser.h"

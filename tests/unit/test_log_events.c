@@ -1,10 +1,10 @@
 /* Tests merging log events and streams from several managers into one page without duplicates. */
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/logs/events.h"
 #include "server/api/logs/names.h"
 #include "server/api/logs/streams.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 enum { MAX_LINES = 8 };

@@ -1,4 +1,4 @@
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/logs/log_file.h"
 #include "server/worker/logs/log_marks.h"
 
@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "tests/unit/cases.h"
 
 enum { MAX_BYTES = 100, MAX_FILES = 4 };

@@ -6,9 +6,9 @@
 #include <unistd.h>
 #include <zstd.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
 #include "server/worker/logs/access_log.h"
 #include "server/worker/logs/log_file.h"
 #include "server/worker/logs/log_gather.h"

@@ -1,4 +1,4 @@
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/logs/log_journal.h"
 #include "tests/unit/cases.h"
 

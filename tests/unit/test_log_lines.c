@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/system/log.h"
 #include "tests/unit/cases.h"
 

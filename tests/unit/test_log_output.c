@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/runtime/tree.h"
 #include "tests/unit/cases.h"
 

@@ -1,8 +1,8 @@
 /* Tests CloudWatch Logs filter patterns: which lines match, and which patterns are refused. */
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/logs/pattern.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 #define LINE "{\"level\":\"ERROR\",\"ms\":512,\"a\":[{\"b\":null}],\"ok\":true,\"path\":\"/api/x\"}"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <zstd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/logs/log_shipper.h"
 #include "server/worker/logs/shipping.h"
 #include "server/worker/runtime/task_dir.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/safe_text.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
 #include "server/system/log.h"
 #include "server/system/output.h"
 #include "tests/unit/cases.h"

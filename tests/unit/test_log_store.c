@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/rng.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 #include "storage/env/seal.h"
 #include "storage/logs/log_store.h"
 #include "storage/logs/words.h"

@@ -1,5 +1,5 @@
 /* Test the worker's wait for a new leader, with a mock link. */
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/session/lookout.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/link_world.h"

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudtrail/api.h"
 #include "server/api/cloudtrail/lookup.h"
 #include "server/api/cloudtrail/resource_type.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 static const uint64_t START_MS = 1798000000000;

@@ -1,8 +1,8 @@
 /* Tests turning the tables and workers' reports into the data points that a manager stores. */
 #include <errno.h>
 
-#include "base/hex.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/hex.h"
 #include "server/manager/features/metrics/enhanced.h"
 #include "server/manager/features/metrics/metric_answers.h"
 #include "tests/unit/apply_world.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "server/consensus/members/member.h"
 #include "tests/unit/cases.h"
 

@@ -11,8 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/codec/json.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
@@ -22,6 +20,8 @@
 #include "proto/level/level.h"
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/elbv2/attributes.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/manager/http/http_internal.h"
 #include "server/services/sns/api/attributes.h"
 #include "server/services/sqs/api/attributes.h"

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/net/address.h"
 #include "server/worker/metadata/metadata.h"
 #include "server/worker/runtime/task_dir.h"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_server.h"
 #include "server/system/clock.h"

@@ -3,7 +3,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "storage/metrics/columns.h"
 #include "tests/unit/cases.h"
 

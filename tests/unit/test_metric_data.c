@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudwatch/api.h"
 #include "server/api/cloudwatch/data_page.h"
 #include "server/api/cloudwatch/query.h"
 #include "server/api/cloudwatch/samples.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 enum { PERIOD_S = 300, POINTS = 50, MAX_POINTS = 12 };

@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/metric_list.h"
 #include "server/api/operation.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 enum { NOW_MS = 2000000000, HOUR_MS = 3600000, MANY = 1200 };

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/codec/problem.h"
 #include "server/api/cloudwatch/query.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 enum { POINTS = 4, QUERIES = 4, BEGIN_S = 6000 };

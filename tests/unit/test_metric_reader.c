@@ -1,10 +1,10 @@
 /* Tests what the manager's own readers, such as forecasts, get from a real metrics store. */
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/features/metrics/metric_reader.h"
 #include "server/manager/features/metrics/metrics.h"
 #include "server/manager/features/scaling/forecast.h"

@@ -11,8 +11,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 #include "storage/files/file.h"
 #include "storage/metrics/store.h"
 #include "tests/unit/cases.h"

@@ -2,10 +2,10 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/metrics.pb-c.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
 #include "server/manager/features/metrics/metrics.h"
 #include "server/manager/features/metrics/missed.h"
 #include "tests/unit/cases.h"

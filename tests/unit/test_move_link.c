@@ -3,7 +3,7 @@
 #include <signal.h>
 #include <sys/socket.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/volumes/jobs/move/link.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/pki.h"

@@ -1,5 +1,4 @@
 /* Tests the network map: what apply records, and that changes merge into the full map. */
-#include "base/rng.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
 #include "proto/network/map_merge.h"
@@ -7,6 +6,7 @@
 #include "proto/network/worker_groups.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/map/map_index.h"
+#include "server/base/rng.h"
 #include "storage/record.h"
 #include "tests/unit/apply_world.h"
 

@@ -2,7 +2,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/outgoing/allowed.h"
 #include "tests/unit/cases.h"
 

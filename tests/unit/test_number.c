@@ -3,7 +3,7 @@
  */
 #include <check.h>
 
-#include "base/number.h"
+#include "server/base/number.h"
 #include "tests/unit/cases.h"
 
 enum { UNTOUCHED = 77 };

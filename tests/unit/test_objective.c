@@ -4,7 +4,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/load/writes.h"
 #include "server/lab/rehearsal/scenario.h"
 #include "tests/unit/cases.h"

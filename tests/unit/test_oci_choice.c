@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/runtime/tree.h"
 #include "tests/unit/as_cais.h"

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/oci/probe_program.h"
 #include "server/worker/runtime/tree.h"

@@ -4,9 +4,9 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
+#include "server/base/text.h"
 #include "server/lab/operations/op_checks.h"
 #include "tests/unit/cases.h"
 

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/operation.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 #define DOCUMENT TESTS_DIR "/../docs/reference/api-coverage.md"

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/endian.h"
 #include "proto/limits/consensus.h"
+#include "server/base/endian.h"
 #include "server/consensus/members/peers.h"
 #include "server/net/address.h"
 #include "server/net/grpc/frame.h"

@@ -7,7 +7,7 @@
  * allocated twice, every constraint holds, and zones differ by at most one where possible. A view
  * rebuilt from the same records must give the same result, whatever the history.
  */
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/place_world.h"
 

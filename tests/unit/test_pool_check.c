@@ -4,8 +4,8 @@
  */
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/volumes/gluster_check.h"
 #include "server/worker/volumes/pool_check.h"
 #include "tests/unit/cases.h"

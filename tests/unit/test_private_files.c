@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/runtime/tree.h"

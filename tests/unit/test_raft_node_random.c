@@ -3,7 +3,7 @@
  * turn, packet loss, delay, cut links, trimmed logs and snapshots. Then the faults stop, and the
  * cluster must converge.
  */
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "tests/unit/raft_world.h"
 
 enum {

@@ -1,6 +1,6 @@
 /* Tests rebalancing among workers for services tagged cais:rebalance: it improves the balance,
  * never lowers the running count, and converges. */
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/sched_world.h"
 

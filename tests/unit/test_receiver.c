@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/features/prometheus/receiver.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"

@@ -4,12 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/ecs.pb-c.h"
 #include "server/api/operation.h"
 #include "server/api/redact.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 enum { MAX_DEPTH = 12 };

@@ -2,7 +2,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/network/processes/relay_process.h"
 #include "tests/unit/cases.h"
 

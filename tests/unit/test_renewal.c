@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/certificates/renewal.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/pki.h"

@@ -3,7 +3,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/volumes/jobs/backup/restic.h"
 #include "server/worker/volumes/jobs/steps.h"
 #include "tests/unit/cases.h"

@@ -1,6 +1,6 @@
 /* Test that a manager that has leaked too much through failed requests transfers leadership before
  * it exits. */
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/manager/guard.h"
 #include "server/manager/retire.h"
 #include "server/system/log.h"

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "storage/databases.h"
 #include "storage/env/seal.h"
 #include "storage/files/directory.h"

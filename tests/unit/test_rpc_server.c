@@ -4,9 +4,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "server/api/operator/tokens.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
 #include "server/manager/dispatch/rpc_server.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_client.h"

@@ -1,4 +1,4 @@
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/worker/runtime/cgroup.h"
 #include "server/worker/runtime/runtime.h"
 #include "server/worker/runtime/supervised.h"

@@ -1,7 +1,7 @@
 /* Test how S3 requests are parsed, which permissions they need, and how they are forwarded. */
 #include <stdio.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/policy/keys.h"
 #include "server/services/s3/api/api.h"
 #include "tests/unit/cases.h"

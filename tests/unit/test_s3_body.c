@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/services/s3/manager/s3_body.h"
 #include "server/services/s3/manager/s3_checksum.h"
 #include "tests/unit/cases.h"

@@ -1,8 +1,8 @@
 /* Tests the S3 gateway and the expiry of objects against a mock store: which requests never reach
  * the store, and what clients receive when it fails. */
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "server/api/kit/tables_write.h"
+#include "server/base/text.h"
 #include "server/manager/http/http_internal.h"
 #include "server/services/s3/api/settings.h"
 #include "server/services/s3/manager/component.h"

@@ -1,5 +1,5 @@
 /* Test which versions and uploads lifecycle rules expire. */
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/services/s3/api/lifecycle.h"
 #include "tests/unit/cases.h"
 

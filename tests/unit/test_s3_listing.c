@@ -2,7 +2,7 @@
  */
 #include "server/services/s3/api/listing.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "tests/unit/cases.h"
 
 #define LAST            "<IsTruncated>false</IsTruncated>"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/rehearsal/definition.h"
 #include "server/lab/rehearsal/scenario.h"

@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/spec/secrets.h"
 #include "tests/unit/cases.h"

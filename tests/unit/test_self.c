@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
 #include "server/consensus/members/join.h"
 #include "server/manager/identity.h"
 #include "tests/unit/cases.h"

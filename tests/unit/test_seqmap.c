@@ -1,8 +1,8 @@
 #include <check.h>
 #include <stdbool.h>
 
-#include "base/rng.h"
 #include "scheduler/view/seqmap.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 
 enum { SEQS = 500 };

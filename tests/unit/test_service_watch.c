@@ -5,7 +5,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/load/discovery.h"
 #include "server/lab/rehearsal/http_check.h"
 #include "server/lab/rehearsal/service_watch.h"

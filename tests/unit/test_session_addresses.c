@@ -1,6 +1,6 @@
 #include <check.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "server/manager/dispatch/sessions.h"
 #include "tests/unit/cases.h"
 

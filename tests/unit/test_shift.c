@@ -1,7 +1,7 @@
 #include <check.h>
 
-#include "base/rng.h"
 #include "scheduler/service/traffic_shift.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 
 enum { MINUTE = 60000, NOW = 1000 * MINUTE, WANTED = 4, ALL = SHIFT_ALL };

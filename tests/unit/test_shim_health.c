@@ -1,4 +1,4 @@
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/shim_bench.h"
 

@@ -1,7 +1,7 @@
 /* Tests how a worker's DNS server answers for names without a domain, without sockets. */
 #include <ldns/ldns.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/network/names/name_sources.h"
 #include "server/worker/network/names/short_names.h"
 #include "tests/unit/cases.h"

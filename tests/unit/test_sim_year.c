@@ -8,7 +8,7 @@
 #include <ctype.h>
 #include <sys/param.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "tests/unit/sim_kinds.h"
 
 #define HOUR_MS UINT64_C(3600000)

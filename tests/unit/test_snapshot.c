@@ -10,10 +10,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/rng.h"
 #include "server/api/state/tables.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/rng.h"
 #include "storage/log.h"
 #include "storage/snapshot.h"
 #include "tests/unit/cases.h"

@@ -1,7 +1,7 @@
 /* Tests for how often and when a delivery is retried. */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/services/sns/api/delivery_policy.h"
 #include "tests/unit/cases.h"
 

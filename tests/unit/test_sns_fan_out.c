@@ -1,6 +1,6 @@
 /* Tests that a topic's message reaches each queue once, and that each command does a bounded amount
  * of work. */
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "server/services/sns/api/verdicts.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/queue_world.h"

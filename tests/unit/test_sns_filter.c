@@ -2,7 +2,7 @@
  * policies. */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/services/sns/api/filter.h"
 #include "tests/unit/cases.h"
 

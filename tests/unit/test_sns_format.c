@@ -2,8 +2,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
 #include "server/services/sns/manager/notification_format.h"
 #include "tests/unit/cases.h"
 

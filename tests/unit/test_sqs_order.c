@@ -1,5 +1,5 @@
 /* Tests FIFO queues, dead-letter queues, and message move tasks. */
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "tests/unit/queue_world.h"
 
 #define F        "'QueueUrl':'f.fifo'"

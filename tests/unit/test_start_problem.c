@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
 #include "server/api/state/tables.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
 #include "server/manager/identity.h"
 #include "server/manager/start_problem.h"
 #include "storage/log.h"

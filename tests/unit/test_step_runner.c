@@ -3,8 +3,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 #include "server/worker/volumes/jobs/job_dir.h"
 #include "server/worker/volumes/jobs/step_runner.h"
 #include "storage/files/directory.h"

@@ -1,6 +1,6 @@
 /* Test STS sessions: self-contained tokens and the credentials derived from them. */
-#include "base/mem.h"
 #include "server/api/sts/session.h"
+#include "server/base/mem.h"
 #include "server/system/random_bytes.h"
 #include "tests/unit/cases.h"
 

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/suggest.h"
+#include "server/base/suggest.h"
 #include "tests/unit/cases.h"
 
 static const char *const words[] = {"up",   "serve",       "services",  NULL,

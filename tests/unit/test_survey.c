@@ -1,7 +1,7 @@
 /* Test the advice given by `cais version --check`. */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/cli/version/version_report.h"
 #include "tests/unit/cases.h"

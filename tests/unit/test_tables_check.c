@@ -1,7 +1,6 @@
 /* Test that tables_check() detects inconsistencies, including any lost record or key. */
 #include <errno.h>
 
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudmap/tables.h"
@@ -13,6 +12,7 @@
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/tables.h"
+#include "server/base/text.h"
 #include "server/services/codedeploy/api/tables.h"
 #include "server/services/ecr/api/tables.h"
 #include "server/services/events/api/tables.h"

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/metrics.pb-c.h"
 #include "server/api/logs/metric_filter.h"
+#include "server/base/mem.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/logs/counted.h"
 #include "server/manager/features/logs/tallies.h"

@@ -5,8 +5,8 @@
 #include <glob.h>
 #include <sys/mman.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/tar.h"
 #include "storage/files/file.h"
 #include "tests/unit/cases.h"

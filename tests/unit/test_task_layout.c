@@ -1,10 +1,10 @@
 /* Tests the compact layout of tasks, and the migration to it. Every command also runs
  * tables_check(). */
-#include "base/rng.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/render.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/rng.h"
 #include "server/manager/planning/planning.h"
 #include "tests/unit/apply_world.h"
 

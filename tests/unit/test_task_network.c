@@ -1,8 +1,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "proto/task/task_network.h"
+#include "server/base/mem.h"
 #include "server/manager/planning/task_needs.h"
 #include "tests/unit/cases.h"
 

@@ -3,7 +3,7 @@
  */
 #include <check.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "tests/unit/cases.h"
 
 static const struct {

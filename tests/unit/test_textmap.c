@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/rng.h"
 #include "scheduler/view/textmap.h"
+#include "server/base/rng.h"
 #include "tests/unit/cases.h"
 
 enum { KEYS = 300, STEPS = 20000 };

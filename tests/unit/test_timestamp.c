@@ -1,7 +1,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/timestamp.h"
+#include "server/base/timestamp.h"
 #include "tests/unit/cases.h"
 
 static const struct {

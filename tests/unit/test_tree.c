@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 static char dir[] = "/tmp/test_tree.XXXXXX";

@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/impair/stress.h"
 #include "server/worker/usage.h"

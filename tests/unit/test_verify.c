@@ -11,10 +11,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/verify.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 enum { ENTRIES = 5 };

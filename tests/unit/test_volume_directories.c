@@ -5,11 +5,11 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/limits/volumes.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 #include "server/system/clock.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/volumes/sync/listing.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/file.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/lease/lease_file.h"
 #include "server/worker/lease/watchdog.h"
 #include "server/worker/runtime/task_dir.h"

@@ -1,7 +1,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/encryption/encryption.h"
 #include "server/worker/session/report.h"
 #include "server/worker/session/worker_store.h"

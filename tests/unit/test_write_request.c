@@ -2,8 +2,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/prometheus.pb-c.h"
+#include "server/base/mem.h"
 #include "server/manager/features/prometheus/write_request.h"
 #include "tests/unit/cases.h"
 

@@ -1,10 +1,10 @@
 /* Tests for the bodies of REST-XML requests. */
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/route53.pb-c.h"
 #include "proto/wire/xml_parse.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "tests/unit/cases.h"
 
 #define BODY(members) "<UpdateHealthCheckRequest>" members "</UpdateHealthCheckRequest>"

@@ -14,7 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/http/proxy/upstream.h"
 #include "tests/unit/cases.h"
 

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "server/api/operation.h"
+#include "server/base/mem.h"
 #include "tests/unit/cases.h"
 
 #define CLIENT      COMMAND__ERROR_CODE__ERROR_CLIENT

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/mem.h"
 
 /* Parse a message from JSON with ' for ". The caller frees the result. */
 static inline ProtobufCMessage *bench_message(const ProtobufCMessageDescriptor *type,

@@ -1,7 +1,7 @@
 /* IAM requirements of ACM operations: the certificate that the request names, with its tags. */
-#include "base/err.h"
 #include "server/api/acm/api.h"
 #include "server/api/acm/tables.h"
+#include "server/base/err.h"
 
 int access_certificate(struct access *access)
 {

@@ -1,7 +1,6 @@
 /* ChangeCertificate: applies Certificate Manager's write operations and builds their responses. */
 #include <string.h>
 
-#include "base/timestamp.h"
 #include "proto/codec/message.h"
 #include "server/api/acm/api.h"
 #include "server/api/acm/apply_order.h"
@@ -11,6 +10,7 @@
 #include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
+#include "server/base/timestamp.h"
 
 enum { USERS_LISTED_MAX = 5 }; /* Maximum number of load balancers listed in an "in use" error. */
 

@@ -2,13 +2,13 @@
 
 #include <errno.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/acm/names.h"
 #include "server/api/acm/order.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
+#include "server/base/text.h"
 
 enum { TOKEN_LIFE_MS = 3600 * 1000 }; /* As in ACM. */
 

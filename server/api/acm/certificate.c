@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/acm/pem.h"
 #include "server/api/acm/x509.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
 
 /* Minimum strength of keys and signatures that OpenSSL accepts with Debian's settings. */
 enum { STRENGTH_BITS = 112 };

@@ -9,9 +9,9 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/acm.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "server/base/bytes.h"
 
 /* The caller must limit the sizes of untrusted input. */
 struct certificate_files {

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/acm/api.h"
 #include "server/api/acm/certificate.h"
+#include "server/base/mem.h"
 
 static void normalize_file(ProtobufCBinaryData *file)
 {

@@ -2,8 +2,8 @@
 
 #include <openssl/sha.h>
 
-#include "base/hex.h"
-#include "base/text.h"
+#include "server/base/hex.h"
+#include "server/base/text.h"
 #include "server/services/route53/api/names.h"
 #include "server/services/route53/api/tables.h"
 

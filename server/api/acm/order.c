@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 enum {
     DAY_MS = 24 * 3600 * 1000,

@@ -6,7 +6,7 @@
 #include <openssl/pem.h>
 #include <string.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 
 /* A UTF-8 byte-order mark is skipped. UTF-16 marks are only used to diagnose the file. */
 static const char utf8_mark[] = "\xef\xbb\xbf";

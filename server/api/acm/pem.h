@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { PEM_BLOCKS_MAX = 20 };
 

@@ -2,8 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/text.h"
 #include "proto/acm.pb-c.h"
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
@@ -15,6 +13,8 @@
 #include "server/api/acm/uses.h"
 #include "server/api/kit/paging.h"
 #include "server/api/text.h"
+#include "server/base/endian.h"
+#include "server/base/text.h"
 
 enum { NAMES_LISTED = 100 }; /* Maximum number of names in a certificate summary, as in ACM. */
 

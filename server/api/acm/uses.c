@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/acm/names.h"
+#include "server/base/mem.h"
 
 /* `first` is the index of the current load balancer's first entry. */
 static bool is_recorded(const struct certificate_uses *uses, size_t first, const char *id)

@@ -1,13 +1,13 @@
 /* Validates AWS Certificate Manager requests (acm.proto). */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/acm.pb-c.h"
 #include "proto/limits/certificates.h"
 #include "server/api/acm/api.h"
 #include "server/api/acm/certificate.h"
 #include "server/api/acm/names.h"
 #include "server/api/validate_check.h"
+#include "server/base/text.h"
 
 enum { LABEL_CHARS = 63, DOMAIN_CHARS = 253, COMMON_NAME_CHARS = 64 };
 

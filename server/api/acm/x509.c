@@ -6,9 +6,9 @@
 #include <openssl/x509v3.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "server/api/render.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 /* ---- algorithms */
 

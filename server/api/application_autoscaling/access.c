@@ -2,13 +2,13 @@
  * that let it change a service, the caller's own permission to change that service. */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/application_autoscaling/api.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/application_autoscaling/tables.h"
 #include "server/api/ecs/api.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 /* Require access to the target that has this resource id or this id, if there is one. Either may be
  * NULL. */

@@ -1,7 +1,6 @@
 /* PutScalingPolicy and DeleteScalingPolicy, including the alarms that track a customized metric. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
 #include "server/api/application_autoscaling/names.h"
@@ -10,6 +9,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/kit/tables_write.h"
+#include "server/base/text.h"
 
 enum {
     MINUTE_S = 60,

@@ -1,11 +1,11 @@
 #include "server/api/application_autoscaling/predictive.h"
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 static const struct {
     enum predictive_role role;

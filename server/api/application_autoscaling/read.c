@@ -2,8 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/application_autoscaling/api.h"
 #include "server/api/application_autoscaling/names.h"
@@ -13,6 +11,8 @@
 #include "server/api/cloudwatch/api.h"
 #include "server/api/kit/paging.h"
 #include "server/api/kit/tag_list.h"
+#include "server/base/endian.h"
+#include "server/base/text.h"
 
 enum { PAGE = 50 }; /* Default and maximum page size. */
 

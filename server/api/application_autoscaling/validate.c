@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/application_autoscaling.pb-c.h"
 #include "proto/codec/message.h"
 #include "proto/cron/schedule.h"
@@ -18,6 +17,7 @@
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/query.h"
 #include "server/api/elbv2/names.h"
+#include "server/base/text.h"
 
 enum { PAGE_MAX = 50, PREDICTIVE_QUERIES_MAX = 10, BUFFER_MAX_S = 3600 };
 

@@ -2,12 +2,12 @@
  * its tags. */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 static const char *arn_of(struct access *access, enum discovery_kind kind, uint64_t seq)
 {

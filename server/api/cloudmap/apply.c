@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/cloud_map.h"
 #include "proto/task/task_network.h"
@@ -16,6 +15,7 @@
 #include "server/api/ecs/connect/apply.h"
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
+#include "server/base/text.h"
 
 enum {
     SOA_TTL_S = 15, /* Cloud Map's default. */

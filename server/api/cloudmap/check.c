@@ -1,9 +1,9 @@
 /* Checks Cloud Map's tables: the name index points to the right records, and ECS services and Cloud
  * Map services refer to each other. */
-#include "base/err.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/state/tables_check_internal.h"
+#include "server/base/err.h"
 
 static int check_namespace(struct tables_check *c, const State__Namespace *record)
 {

@@ -4,9 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
 #include "server/api/cloudmap/names.h"
@@ -15,6 +12,9 @@
 #include "server/api/ecs/instance/flapping.h"
 #include "server/api/ecs/service/channel.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 /* State of a scan over an ECS service's tasks. */
 struct task_scan {

@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/scope.h"
 #include "server/api/state/tables.h"
+#include "server/base/scope.h"
 
 struct endpoint {
     Discovery__Instance *instance; /* For a task: its id, address and location. */

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/endpoints.h"
@@ -10,6 +9,7 @@
 #include "server/api/cloudmap/tables.h"
 #include "server/api/kit/paging.h"
 #include "server/api/kit/tag_list.h"
+#include "server/base/text.h"
 #include "storage/log.h"
 
 enum {

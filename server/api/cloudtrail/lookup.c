@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
 
 enum {
     TIME_CHARS = 13, /* Length of an id's time part: eight digits, a dash, four digits. */

@@ -16,9 +16,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "proto/cloudtrail.pb-c.h"
 #include "server/api/kit/merged_page.h"
+#include "server/base/bytes.h"
 
 enum {
     LOOKUP_EVENTS_MAX = 50,   /* Maximum events per response, as in AWS. */

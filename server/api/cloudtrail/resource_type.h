@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append "AWS::ECS::TaskDefinition" for arn:aws:ecs:REGION:ACCOUNT:task-definition/web:3. Append
  * nothing unless `arn` belongs to a service that Cais implements. */

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/cloudwatch/math_internal.h"
+#include "server/base/mem.h"
 
 enum {
     DEPTH_MAX = 100, /* Maximum nesting, counted across expressions that refer to each other. */

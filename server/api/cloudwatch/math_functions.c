@@ -2,8 +2,8 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/cloudwatch/math_internal.h"
+#include "server/base/mem.h"
 
 typedef struct math_value function(struct math *math, struct math_value *arguments, size_t count);
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 enum { SERIES_POINTS = 8 }; /* Memory overhead of an empty series, measured in points. */
 

@@ -3,9 +3,9 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/cloudwatch.pb-c.h"
 #include "server/api/validate_check.h"
+#include "server/base/bytes.h"
 
 enum {                          /* As in AWS. */
        METRIC_NAME_CHARS = 255, /* Limit for a namespace, a metric name and a dimension name. */

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/render.h"
+#include "server/base/endian.h"
 
 enum {
     RECENT_MS = 3 * 60 * 60 * 1000, /* RecentlyActive PT3H. */

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/cloudwatch/math.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/statistic.h"
+#include "server/base/mem.h"
 
 enum {
     POINTS_MAX = 10000000,    /* Points that one request's expressions may create in total. */

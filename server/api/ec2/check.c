@@ -2,7 +2,6 @@
  * and the network map (map/map.h) agrees with the tables that it is derived from. */
 #include <string.h>
 
-#include "base/endian.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_scope.h"
 #include "proto/network/worker_groups.h"
@@ -10,6 +9,7 @@
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/state/tables_check_internal.h"
+#include "server/base/endian.h"
 
 /* ---- members */
 

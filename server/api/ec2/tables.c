@@ -1,6 +1,6 @@
 #include "server/api/ec2/tables.h"
 
-#include "base/err.h"
+#include "server/base/err.h"
 
 const struct record_table network_resource_table = {TABLE_NETWORK_RESOURCE,
                                                     &vpc__resource__descriptor, .key = {"id"}};

@@ -8,8 +8,6 @@
  */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/task/provider.h"
@@ -22,6 +20,8 @@
 #include "server/api/hooks.h"
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 /* Request members that name an operation's resource. The first that a request has is used. */
 static const struct resource_member {

@@ -4,8 +4,6 @@
  */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/logs/firelens.h"
@@ -22,6 +20,8 @@
 #include "server/api/ssm/tables.h"
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/services/s3/api/api.h"
 
 #define TASKS "ecs-tasks.amazonaws.com"

@@ -2,14 +2,14 @@
  * refer to and, for a new resource, its future ARN with a wildcard for the id. */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/balancing/ssl_policies.h"
 #include "proto/elbv2.pb-c.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/tables.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 #define SERVICE "elasticloadbalancing"
 

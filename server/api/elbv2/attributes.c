@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/number.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/words.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 
 enum form {
     DEFAULT_ONLY,         /* Only the default value is supported. */

@@ -1,7 +1,7 @@
 #include "server/api/elbv2/balancer_health.h"
 
-#include "base/text.h"
 #include "server/api/elbv2/targets.h"
+#include "server/base/text.h"
 
 /* ARNs of target groups, without duplicates. */
 struct groups {

@@ -3,10 +3,10 @@
  */
 #pragma once
 
-#include "base/random.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/words.h"
 #include "server/api/kit/rules.h"
+#include "server/base/random.h"
 
 enum {
     BALANCING_PAGE_MAX = 400,

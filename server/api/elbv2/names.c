@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/arn/arn.h"
+#include "server/base/mem.h"
 
 enum { PARTS_MAX = 6 };
 

@@ -2,9 +2,9 @@
 
 #include <errno.h>
 
-#include "base/text.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/base/text.h"
 
 struct known_balancer {
     State__LoadBalancer *record;

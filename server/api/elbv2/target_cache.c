@@ -3,10 +3,10 @@
 #include <search.h>
 #include <string.h>
 
-#include "base/must.h"
-#include "base/sorted.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/instance/flapping.h"
+#include "server/base/must.h"
+#include "server/base/sorted.h"
 
 struct cached_group {
     uint64_t seq; /* Must be first, because groups are compared as numbers. */

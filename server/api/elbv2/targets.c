@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/base/text.h"
 
 bool group_is_checked_by_task(const State__TargetGroup *group)
 {

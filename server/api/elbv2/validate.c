@@ -1,10 +1,10 @@
 /* The validation rules of all Elastic Load Balancing requests (elbv2.proto). */
-#include "base/text.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/group/health_check.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/kit/tag_list.h"
+#include "server/base/text.h"
 
 enum { ATTRIBUTES_MAX = 20 }; /* Per request, as in AWS. */
 

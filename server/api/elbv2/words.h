@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 /* Return whether `word` is in the space-separated list `words`. NULL never is. */
 bool word_is_among(const char *word, const char *words);

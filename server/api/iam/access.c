@@ -3,8 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/linked_roles.h"
 #include "server/api/iam/names.h"
@@ -13,6 +11,8 @@
 #include "server/api/iam/tables.h"
 #include "server/api/operator/tables.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 /* Get a managed policy's canonical ARN. The lookup ignores the case of the name and the account in
  * the ARN. */

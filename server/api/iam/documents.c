@@ -3,8 +3,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 
 size_t document_chars(const char *document)
 {

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/crc32c.h"
 #include "proto/limits/names.h"
+#include "server/base/crc32c.h"
 
 enum { MARK_CHARS = 4, BITS = 5 };
 

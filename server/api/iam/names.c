@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 const char *identity_kind_name(State__IdentityKind kind)
 {

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/describe.h"
@@ -14,6 +13,7 @@
 #include "server/api/iam/request.h"
 #include "server/api/operator/tables.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 
 int read_identity(struct render *render, State__Identity **out)
 {

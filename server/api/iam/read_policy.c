@@ -1,7 +1,6 @@
 /* Renders the reads of policies: those of a user, group or role, and managed policies. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/describe.h"
@@ -10,6 +9,7 @@
 #include "server/api/iam/read.h"
 #include "server/api/iam/request.h"
 #include "server/api/iam/uses.h"
+#include "server/base/text.h"
 
 /* ---- the policies of one user, group or role */
 

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/api.h"
+#include "server/base/mem.h"
 
 static const ProtobufCFieldDescriptor *field_of(const void *message, const char *member)
 {

@@ -2,12 +2,12 @@
 
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 /* Find a deleted role by name or ARN. */
 static int find_former(struct txn *txn, const State__Settings *settings, const char *requested,

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/number.h"
 #include "proto/iam.pb-c.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/names.h"
@@ -16,6 +15,7 @@
 #include "server/api/iam/read.h"
 #include "server/api/iam/request.h"
 #include "server/api/validate_check.h"
+#include "server/base/number.h"
 #include "server/policy/managed.h"
 #include "server/policy/policy.h"
 

@@ -2,9 +2,6 @@
 
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/problem.h"
 #include "proto/iam.pb-c.h"
 #include "proto/sts.pb-c.h"
@@ -14,6 +11,9 @@
 #include "server/api/iam/tables.h"
 #include "server/api/operation.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/policy/managed.h"
 
 /* Return NULL if the document is absent or malformed. The caller frees the result. */

@@ -3,8 +3,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/iam.pb-c.h"
 #include "proto/limits/ecs.h"
 #include "server/api/iam/api.h"
@@ -14,6 +12,8 @@
 #include "server/api/iam/quotas.h"
 #include "server/api/iam/request.h"
 #include "server/api/kit/rules.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/policy/managed.h"
 #include "server/policy/policy.h"
 #include "server/policy/shared_issuers.h"

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 const struct record_table injection_table = {TABLE_INJECTION, &impair__injection__descriptor,
                                              .key = {"seq"}};

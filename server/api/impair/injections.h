@@ -10,9 +10,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/impair.pb-c.h"
 #include "server/api/kit/table.h"
+#include "server/base/scope.h"
 
 enum { INJECTION_BEGIN_MS = 15000 }; /* A part that has not started by then has failed. */
 

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "server/api/kit/page_token.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 struct merged_item {
     char position[MERGED_POSITION_MAX];

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 enum {
     CHECK_BYTES = 8,

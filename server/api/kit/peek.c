@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "storage/record.h"
 
 int table_peek_field(struct txn *txn, const struct record_table *table, uint64_t seq,

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "server/api/operation.h"
+#include "server/base/text.h"
 
 /* One row, applied to one field of a message. */
 struct subject {

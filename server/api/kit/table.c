@@ -3,9 +3,9 @@
 #include <ctype.h>
 #include <errno.h>
 
-#include "base/err.h"
 #include "proto/codec/message.h"
 #include "server/api/kit/tables_write.h"
+#include "server/base/err.h"
 #include "storage/record.h"
 
 /* ---- keys */

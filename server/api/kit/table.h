@@ -14,7 +14,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "storage/databases.h"
 #include "storage/env/env.h"
 #include "storage/key.h"

@@ -3,9 +3,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 const ProtobufCFieldDescriptor *tags_field(const ProtobufCMessageDescriptor *type)
 {

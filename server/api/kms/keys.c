@@ -1,8 +1,8 @@
 #include "server/api/kms/keys.h"
 
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/limits/names.h"
+#include "server/base/text.h"
 
 #define ALIAS_PREFIX "alias/aws/"
 #define KEY(service, number)                                                                       \

@@ -1,9 +1,9 @@
 /* The permissions that CloudWatch Logs operations need: the ARN of the group that a request
  * names. */
-#include "base/err.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
+#include "server/base/err.h"
 
 static int put_tags(struct access *access, struct access_need *need, const char *group)
 {

@@ -1,6 +1,6 @@
 #include "server/api/logs/access_logs.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 struct scan access_logs_scan(struct txn *txn, const char *bucket)
 {

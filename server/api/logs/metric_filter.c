@@ -3,12 +3,12 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/utf8.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/logs/pattern_condition.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
+#include "server/base/utf8.h"
 
 struct metric_filter {
     const Logs__MetricTransformation *transformation;

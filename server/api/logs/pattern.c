@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/logs/pattern_fields.h"
 #include "server/api/logs/pattern_json.h"
 #include "server/api/logs/pattern_regex.h"
+#include "server/base/mem.h"
 #include "storage/logs/words.h"
 
 /* Terms of one kind. */

@@ -16,7 +16,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { LOG_PATTERN_CHARS = 1024, LOG_PATTERN_PARTS = 64 };
 

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
 #include "server/api/logs/pattern_regex.h"
+#include "server/base/mem.h"
 
 enum { DEPTH_MAX = 16, REGEXES_MAX = 2 };
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/number.h"
 #include "server/api/logs/pattern_condition.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 
 struct field {
     char *name;                  /* NULL if unnamed. */

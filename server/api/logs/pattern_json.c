@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 
 struct condition *json_pattern_parse(const char *text, const char **out_error)
 {

@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/codec/pattern.h"
+#include "server/base/bytes.h"
 
 /* Parse a regular expression. *at starts after the opening percent sign, and is advanced past the
  * closing one. If it is malformed, return NULL and set *out_error. The caller frees the result. */

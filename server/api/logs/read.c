@@ -1,13 +1,13 @@
 /* Renders the reads of log groups. Apply builds the responses to changes. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/logs.pb-c.h"
 #include "server/api/kit/paging.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "storage/logs/log_store.h"
 
 enum { PAGE_DEFAULT = 50 }; /* The default page size. */

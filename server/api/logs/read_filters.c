@@ -1,13 +1,13 @@
 /* Renders the reads of metric filters. Apply builds the responses to changes. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/kit/paging.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/metric_filter.h"
 #include "server/api/logs/tables.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 
 enum { FIELDS_SHOWN = 1000 }; /* Per tested message. */
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
 
 /* ---- tokens: time and name of the last stream, in base64 */
 

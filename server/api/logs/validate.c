@@ -1,12 +1,12 @@
 /* Validates CloudWatch Logs requests about groups (logs.proto). */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/logs.pb-c.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
+#include "server/base/text.h"
 
 enum { GROUPS_PAGE = 50 };
 

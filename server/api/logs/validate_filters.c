@@ -1,12 +1,12 @@
 /* Validates CloudWatch Logs requests about metric filters (logs.proto). */
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/logs.pb-c.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/metric_filter.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum {
     FILTER_NAME_CHARS = 512,

@@ -2,12 +2,12 @@
  * The permissions that operator operations need. Most need only cais:NAME. Those that could
  * escalate a caller's privileges also need the equivalent IAM actions.
  */
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/iam/names.h"
 #include "server/api/iam/tables.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 static const char *user_arn(struct access *access, const char *name)
 {

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/command_build.h"
+#include "server/base/mem.h"
 
 #define DEFAULT_TOKEN_TTL_MS (UINT64_C(24) * 60 * 60 * 1000)
 

@@ -9,9 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/operator/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 void tokens_digest(struct bytes secret, uint8_t out[TOKEN_DIGEST_BYTES])
 {

@@ -7,9 +7,9 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/random.h"
 #include "proto/state.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/random.h"
 #include "storage/env/env.h"
 
 enum {

@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/task/secret.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 #define READ_VALUE "secretsmanager:GetSecretValue"
 

@@ -1,7 +1,6 @@
 /* Validates AWS Secrets Manager requests (secrets.proto). */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
@@ -11,6 +10,7 @@
 #include "server/api/kit/fields.h"
 #include "server/api/kms/keys.h"
 #include "server/api/secretsmanager/api.h"
+#include "server/base/text.h"
 
 static void check_secret_id(struct check *check, const char *id)
 {

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/ssm/api.h"
 #include "server/api/ssm/names.h"
 #include "server/api/ssm/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 int access_parameter(struct access *access, const char *action, const char *name)
 {

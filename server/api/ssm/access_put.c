@@ -5,7 +5,6 @@
  * (secretsmanager/value_from.h). So a new parameter replaces the secret of its name for the tasks
  * and backups that name it in this way, and its creator needs the right to change that secret.
  */
-#include "base/text.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/operator/settings/stored.h"
 #include "server/api/secretsmanager/api.h"
@@ -14,6 +13,7 @@
 #include "server/api/ssm/names.h"
 #include "server/api/ssm/tables.h"
 #include "server/api/volumes/tables.h"
+#include "server/base/text.h"
 
 static bool has_reference(const ProtobufCMessage *record, const char *const *paths,
                           const char *name)

@@ -2,8 +2,8 @@
 
 #include <fnmatch.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 #define FLUENT_BIT PUBLIC_PARAMETERS "aws-for-fluent-bit/"
 #define SYSTEM     "amazon-linux?(-2|-2023)?(/kernel-5.10)?(/arm64|/gpu|/inf|/neuron)"

@@ -3,8 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/number.h"
 #include "proto/limits/secrets.h"
 #include "proto/parameters.pb-c.h"
 #include "server/api/kit/paging.h"
@@ -12,6 +10,8 @@
 #include "server/api/ssm/names.h"
 #include "server/api/ssm/public.h"
 #include "server/api/ssm/tables.h"
+#include "server/base/base64.h"
+#include "server/base/number.h"
 
 enum { DESCRIBE_PAGE_SIZE = 50, VALUES_PAGE_SIZE = 10 }; /* Default page sizes. */
 

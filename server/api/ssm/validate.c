@@ -1,13 +1,13 @@
 /* Validation of Systems Manager Parameter Store requests (parameters.proto). */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/secrets.h"
 #include "server/api/kms/keys.h"
 #include "server/api/ssm/api.h"
 #include "server/api/ssm/names.h"
 #include "server/api/ssm/public.h"
+#include "server/base/text.h"
 
 #define check_valid(check, ...)                                                                    \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_VALIDATION, __VA_ARGS__)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/limits/consensus.h"
@@ -18,6 +17,7 @@
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/apply_job.h"
+#include "server/base/mem.h"
 
 /* ---- command results */
 

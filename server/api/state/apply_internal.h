@@ -9,15 +9,15 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/scope.h"
 #include "proto/codec/arena.h"
 #include "proto/codec/message.h"
 #include "proto/command.pb-c.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/state_changes.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/scope.h"
 
 /* Early exits from a step that are not failures. out_up() passes them up to apply(). */
 enum apply_outcome {

@@ -2,10 +2,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/record.h"
 
 const struct record_table run_task_token_table = {.id = TABLE_TOKEN,

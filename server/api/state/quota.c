@@ -1,6 +1,6 @@
 #include "server/api/state/quota.h"
 
-#include "base/must.h"
+#include "server/base/must.h"
 
 int quota_check_count(struct apply *a, const struct record_table *table, size_t count)
 {

@@ -3,8 +3,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/express/groups.h"
@@ -13,6 +11,8 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 static size_t slot_of(const struct record_cache *set, enum loaded_kind kind, uint64_t seq)
 {

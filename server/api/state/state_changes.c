@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "server/api/state/state_changes_internal.h"
+#include "server/base/err.h"
 #include "storage/record.h"
 
 static const struct {

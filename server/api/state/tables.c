@@ -1,7 +1,7 @@
 #include "server/api/state/tables.h"
 
-#include "base/err.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/err.h"
 #include "storage/record.h"
 
 static void meta_key(struct key *key, const char *name)

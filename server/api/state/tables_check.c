@@ -9,8 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/references.h"
@@ -21,6 +19,8 @@
 #include "server/api/state/tables_check_internal.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/state/timers.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 int check_differs(struct tables_check *c, const char *format, ...)
 {

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/state/apply_internal.h"
+#include "server/base/mem.h"
 
 void text_set(char **field, const char *text)
 {

@@ -5,9 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/dump.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
@@ -18,6 +15,9 @@
 #include "server/api/state/state_changes_internal.h"
 #include "server/api/state/tables_check.h"
 #include "server/api/volumes/apply.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/verify_records.h"
 
 #define PROBLEM(report, ...) ((report)->problem = mem_format(__VA_ARGS__))

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "storage/env/env.h"
 
 /* A sorted set of names. Initialize it with zeros. */

@@ -6,9 +6,9 @@
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum {
     RSA_BITS_MIN = 2048,

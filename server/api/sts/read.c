@@ -1,7 +1,6 @@
 /* Caller identity and temporary credentials. The credentials are not stored (session.h). */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/sts.pb-c.h"
 #include "server/api/iam/names.h"
 #include "server/api/iam/oidc/api.h"
@@ -10,6 +9,7 @@
 #include "server/api/sts/api.h"
 #include "server/api/sts/jwt.h"
 #include "server/api/sts/session.h"
+#include "server/base/text.h"
 
 enum {
     ROLE_SESSION_S = 60 * 60, /* Default session durations. */

@@ -8,11 +8,11 @@
  */
 #pragma once
 
-#include "base/random.h"
-#include "base/scope.h"
 #include "proto/limits/names.h"
 #include "proto/state.pb-c.h"
 #include "proto/sts.pb-c.h"
+#include "server/base/random.h"
+#include "server/base/scope.h"
 
 /* The prefix that distinguishes a session's access key from a permanent one. */
 #define SESSION_KEY_PREFIX "ASIA"

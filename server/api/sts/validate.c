@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/limits/names.h"
 #include "proto/sts.pb-c.h"
 #include "server/api/sts/api.h"
 #include "server/api/sts/jwt.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/policy/policy.h"
 
 enum { /* Same as in AWS. */

@@ -1,7 +1,7 @@
 #include "server/api/volumes/advice.h"
 
-#include "base/text.h"
 #include "server/api/render.h"
+#include "server/base/text.h"
 
 struct advice {
     Operator__Volume *volume;

@@ -1,12 +1,12 @@
 /* The records of deleted copies, of departed workers and of deleted clusters. */
 #include <errno.h>
 
-#include "base/endian.h"
 #include "server/api/state/record_cache.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/tables_write.h"
+#include "server/base/endian.h"
 #include "storage/record.h"
 
 enum { DELETIONS_MAX = 1000 }; /* Per command, counted in apply.deletion_work. */

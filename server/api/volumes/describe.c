@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/task/repository.h"
 #include "server/api/hooks.h"
 #include "server/api/volumes/advice.h"
@@ -11,6 +10,7 @@
 #include "server/api/volumes/policy.h"
 #include "server/api/volumes/pool.h"
 #include "server/api/volumes/users.h"
+#include "server/base/text.h"
 
 /* ---- credentials */
 

@@ -1,8 +1,8 @@
 #include "server/api/volumes/job_checks.h"
 
-#include "base/mem.h"
 #include "proto/level/agent_version.h"
 #include "server/api/volumes/pool.h"
+#include "server/base/mem.h"
 
 char *job_worker_obstacle(const State__Worker *worker, bool is_connected)
 {

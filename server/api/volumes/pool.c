@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/level/agent_version.h"
 #include "proto/task/attributes.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
+#include "server/base/text.h"
 
 #define POOL_SETTING "put the setting file-system-pool on every worker (docs/reference/efs.md)"
 

@@ -4,12 +4,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/paging.h"
 #include "server/api/volumes/describe.h"
 #include "server/api/volumes/find.h"
+#include "server/base/text.h"
 #include "storage/record.h"
 
 enum {

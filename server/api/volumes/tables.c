@@ -1,6 +1,6 @@
 #include "server/api/volumes/tables.h"
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "storage/record.h"
 
 const struct record_table volume_table = {TABLE_VOLUME, &volume__volume__descriptor,

@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/state.pb-c.h"
+#include "server/base/scope.h"
 #include "storage/env/env.h"
 
 /* One task's use of one volume. The list owns the strings. */

@@ -2,11 +2,11 @@
 
 #include <errno.h>
 
-#include "base/text.h"
 #include "proto/operator_volumes.pb-c.h"
 #include "server/api/volumes/advice.h"
 #include "server/api/volumes/read.h"
 #include "server/api/volumes/tables.h"
+#include "server/base/text.h"
 
 enum { WAITS_LISTED = 100 };
 

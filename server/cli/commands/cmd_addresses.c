@@ -1,9 +1,9 @@
 /* `cais addresses`: floating addresses. */
 #include <stdio.h>
 
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/limits/addresses.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/operate.h"

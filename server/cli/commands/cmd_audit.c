@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/safe_text.h"
-#include "base/timestamp.h"
 #include "server/api/cloudtrail/api.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
+#include "server/base/timestamp.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"

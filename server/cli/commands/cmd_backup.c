@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "server/api/operator/settings/restore.h"
 #include "server/api/state/verify.h"
+#include "server/base/mem.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"

@@ -1,9 +1,9 @@
 /* `cais compose`: runs an application from compose files (docs/guides/compose.md). */
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/compose/commands/command.h"

@@ -5,8 +5,8 @@
 #include <strings.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/timestamp.h"
+#include "server/base/mem.h"
+#include "server/base/timestamp.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"

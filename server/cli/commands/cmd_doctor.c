@@ -1,6 +1,6 @@
 /* `cais doctor`: checks a whole cluster. It makes every check that it can, even without a leader.
  */
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/doctor/checklist.h"

@@ -1,7 +1,7 @@
 /* `cais keys`: access keys for the API. */
 #include <stdio.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/operate.h"

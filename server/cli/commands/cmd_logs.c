@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"

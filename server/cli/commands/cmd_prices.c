@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/advice.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"

@@ -1,8 +1,8 @@
 /* `cais services`: its commands and their arguments. */
 #include <stdlib.h>
 
-#include "base/number.h"
-#include "base/utf8.h"
+#include "server/base/number.h"
+#include "server/base/utf8.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/reply.h"

@@ -15,9 +15,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "proto/codec/json.h"
 #include "server/api/state/verify.h"
+#include "server/base/mem.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"

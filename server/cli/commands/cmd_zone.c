@@ -4,7 +4,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/operate.h"

@@ -12,7 +12,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 struct project {
     const char *name;

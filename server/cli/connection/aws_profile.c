@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "storage/files/file.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/advice.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"

@@ -18,7 +18,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/cli/client.h"
 #include "server/cli/find_manager.h"
 

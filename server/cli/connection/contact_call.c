@@ -5,14 +5,14 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/safe_text.h"
-#include "base/text.h"
 #include "proto/level/level.h"
 #include "proto/sigv4/signature.h"
 #include "server/api/operation.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/connection/aws_profile.h"
 #include "server/cli/reply.h"

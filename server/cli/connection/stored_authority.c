@@ -2,9 +2,9 @@
 
 #include <errno.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 int stored_authority_open(const char *dir, struct authority **out)
 {

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/advice.h"
 #include "server/cli/cost/csv.h"
 #include "server/cli/reply.h"

@@ -1,8 +1,8 @@
 #include "server/cli/doctor/checklist.h"
 
-#include "base/mem.h"
-#include "base/safe_text.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 
 /* Those who must have responded before an item is ok. */

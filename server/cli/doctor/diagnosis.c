@@ -2,10 +2,10 @@
 
 #include <stdarg.h>
 
-#include "base/mem.h"
-#include "base/safe_text.h"
-#include "base/text.h"
 #include "proto/codec/json.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/system/clock.h"
 

@@ -1,7 +1,7 @@
 /* Finds what is wrong in the responses of the operator's List operations. */
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/volumes/advice.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/doctor/diagnosis.h"
 #include "server/cli/flapping_text.h"
 #include "server/cli/reply.h"

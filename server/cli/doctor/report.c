@@ -1,5 +1,5 @@
 /* Prints a diagnosis for people. A finding's first line is the same wherever it is printed. */
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/advice.h"
 #include "server/cli/doctor/checklist.h"
 #include "server/cli/doctor/diagnosis.h"

@@ -1,9 +1,9 @@
 /* Has workers inspect their machines, in several sessions at a time. */
 #include <poll.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/doctor/diagnosis.h"
 #include "server/cli/query_client.h"
 #include "server/cli/reply.h"

@@ -5,12 +5,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/text.h"
-#include "base/timestamp.h"
 #include "proto/logs/log_runs.h"
 #include "proto/task/short_id.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 #include "server/cli/reply.h"
 #include "server/system/clock.h"
 #include "server/system/output.h"

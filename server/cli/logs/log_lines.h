@@ -7,8 +7,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/ask.pb-c.h"
+#include "server/base/bytes.h"
 
 struct log_source;
 struct held_lines;

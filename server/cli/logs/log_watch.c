@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/logs/log_lines.h"
 #include "server/cli/logs/stored_logs.h"

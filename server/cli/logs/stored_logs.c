@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/logs/log_ids.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 
 enum {

@@ -2,9 +2,9 @@
 #include <poll.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/machines/machines.h"
 #include "server/cli/query_client.h"
 #include "server/cli/reply.h"

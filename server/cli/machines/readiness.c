@@ -2,8 +2,8 @@
  * Decides whether a cluster is ready to lose a machine. Each check returns NULL, or a reason that
  * the caller frees.
  */
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/machines/machines.h"
 #include "server/cli/reply.h"
 

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/machines/machines.h"
 #include "server/cli/reply.h"

@@ -5,8 +5,8 @@
  */
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/advice.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/machines/machines.h"

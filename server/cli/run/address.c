@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/task/task_network.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/cli/run/origin.h"
 #include "server/cli/run/serving.h"

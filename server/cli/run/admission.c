@@ -3,9 +3,9 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/task/task_network.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 
 static bool covers(const json_t *rule, long port)

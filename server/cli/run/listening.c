@@ -3,9 +3,9 @@
 #include <arpa/inet.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/system/procfs.h"
 #include "server/system/tcp_listeners.h"
 #include "storage/files/directory.h"

@@ -1,6 +1,6 @@
 #include "server/cli/run/origin.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 
 enum { NAME_CHARS = 32, CPU = 128, MEMORY = 256, STOP_S = 5, CHECK_EVERY_S = 5 };

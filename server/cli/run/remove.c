@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/cli/run/calls.h"
 #include "server/cli/run/origin.h"

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/safe_text.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/run/listening.h"

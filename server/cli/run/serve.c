@@ -2,10 +2,10 @@
 
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "base/utf8.h"
 #include "proto/task/task_network.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
+#include "server/base/utf8.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/run/admission.h"

@@ -1,6 +1,6 @@
 #include "server/cli/run/serving.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/run/origin.h"
 
 void serving_fini(struct serving *serving)

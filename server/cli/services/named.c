@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/suggest.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/suggest.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"

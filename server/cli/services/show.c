@@ -1,9 +1,9 @@
 /* `cais services show`: a service's condition, the reasons for it, its tasks and its targets. */
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/task/short_id.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"

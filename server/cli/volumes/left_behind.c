@@ -1,8 +1,8 @@
 #include "server/cli/volumes/left_behind.h"
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/volumes/advice.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/volumes/volume_job.h"

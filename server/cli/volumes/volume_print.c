@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/volumes/advice.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/advice.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"

@@ -14,10 +14,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/fair_queue.h"
-#include "base/list.h"
 #include "proto/command.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/fair_queue.h"
+#include "server/base/list.h"
 #include "server/consensus/members/member.h"
 
 struct core;

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <semaphore.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 
 struct waiter {
     struct call call;

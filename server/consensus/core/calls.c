@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/limits/api.h"
 #include "server/api/operation.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/consensus/core/forward.h"
 #include "server/consensus/core/reads.h"

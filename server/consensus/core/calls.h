@@ -11,8 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/list.h"
 #include "proto/command.pb-c.h"
+#include "server/base/list.h"
 #include "server/consensus/core/call.h"
 
 struct core;

@@ -1,6 +1,6 @@
 #include "server/consensus/core/core_clock.h"
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/manager/detection/clock_vote.h"
 #include "server/system/log.h"

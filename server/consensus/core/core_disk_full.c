@@ -1,8 +1,8 @@
 /*
  * Messages about a full disk or map, for operators who must free space.
  */
-#include "base/err.h"
 #include "proto/codec/problem.h"
+#include "server/base/err.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/manager/identity.h"
 #include "server/system/log.h"

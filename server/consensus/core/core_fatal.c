@@ -17,9 +17,9 @@
  */
 #include <errno.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/outline.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/system/log.h"
 

@@ -9,9 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/consensus/core/fatal_note.h"
 
 struct core;

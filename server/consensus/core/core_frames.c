@@ -3,8 +3,8 @@
  */
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/consensus/core/forward.h"
 #include "server/consensus/raft/snapshot_fetch.h"

@@ -6,12 +6,12 @@
 
 #include <pthread.h>
 
-#include "base/list.h"
-#include "base/rng.h"
 #include "proto/limits/consensus.h"
 #include "proto/limits/names.h"
 #include "scheduler/view/view.h"
 #include "server/api/state/apply.h"
+#include "server/base/list.h"
+#include "server/base/rng.h"
 #include "server/consensus/core/calls.h"
 #include "server/consensus/core/core.h"
 #include "server/consensus/core/core_clock.h"

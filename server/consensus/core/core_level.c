@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/consensus/members/member_changes.h"
 #include "server/system/log.h"

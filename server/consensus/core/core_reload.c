@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/consensus/raft/snapshot_fetch.h"
 #include "server/consensus/raft/snapshot_serve.h"

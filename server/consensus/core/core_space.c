@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/system/log.h"
 

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/poll_source.h"
+#include "server/base/mem.h"
 
 void empty_receives_add(struct empty_receives *receives, const char *queue)
 {

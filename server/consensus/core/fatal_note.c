@@ -14,10 +14,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/scope.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/scope.h"
 #include "server/manager/crash_handler.h"
 #include "server/manager/quarantine.h"
 #include "server/manager/restart.h"

@@ -1,10 +1,9 @@
-#include "server/consensus/core/forward.h"
 #include "server/api/ecs/service/cleared_fields.h"
+#include "server/consensus/core/forward.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/problem.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/impair/inject.h"
@@ -12,6 +11,7 @@
 #include "server/api/operator/backups.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/volumes/apply.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core_internal.h"
 
 enum {

@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/list.h"
 #include "proto/peer.pb-c.h"
+#include "server/base/list.h"
 #include "server/consensus/core/call.h"
 
 struct core;

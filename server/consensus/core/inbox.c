@@ -1,6 +1,6 @@
 #include "server/consensus/core/inbox.h"
 
-#include "base/must.h"
+#include "server/base/must.h"
 
 void inbox_init(struct inbox *inbox)
 {

@@ -6,7 +6,7 @@
 #include <pthread.h>
 #include <stdbool.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 
 struct inbox {
     pthread_mutex_t lock;

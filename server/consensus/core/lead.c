@@ -4,9 +4,9 @@
  */
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core_internal.h"
 
 enum {

@@ -1,8 +1,8 @@
 #include "server/consensus/core/lead_timers.h"
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/state/timers.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core_internal.h"
 
 enum {

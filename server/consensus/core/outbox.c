@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 struct held_frame {
     struct list link;

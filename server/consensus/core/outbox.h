@@ -3,9 +3,9 @@
  */
 #pragma once
 
-#include "base/bytes.h"
-#include "base/list.h"
 #include "proto/peer.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/list.h"
 
 struct outbox {
     struct list frames;

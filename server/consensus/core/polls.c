@@ -2,13 +2,13 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/limits/api.h"
 #include "server/api/operation.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/core_internal.h"
 
 /* The polls waiting on one queue. It exists only while it has any. */

@@ -21,8 +21,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/list.h"
 #include "server/api/poll_source.h"
+#include "server/base/list.h"
 #include "server/consensus/core/empty_receives.h"
 
 struct call;

@@ -7,9 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/list.h"
 #include "proto/command.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/list.h"
 
 struct call;
 struct core;

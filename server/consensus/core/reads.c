@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/forward.h"
 
 void reads_add(struct core *core, struct call *call)

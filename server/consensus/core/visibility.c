@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/consensus/core/call_wait.h"
 
 enum { LEADER_TIMEOUT_MS = 1000 };

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/limits/api.h"
+#include "server/base/crc32c.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/quarantine.h"
 #include "server/net/queue.h"
 #include "server/system/log.h"

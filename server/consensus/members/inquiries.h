@@ -18,11 +18,11 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "base/bytes.h"
-#include "base/fair_queue.h"
-#include "base/list.h"
 #include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/fair_queue.h"
+#include "server/base/list.h"
 #include "server/consensus/members/member.h"
 #include "server/consensus/members/peer_query.h"
 

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
 #include "proto/level/level.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/members/peers.h"
 #include "server/net/address.h"
 #include "server/net/grpc/frame.h"

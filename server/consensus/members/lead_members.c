@@ -2,8 +2,8 @@
  * Manages the set of voters: the leader executes what members.h advises, one change at a time, and
  * logs the reason.
  */
-#include "base/err.h"
 #include "proto/limits/consensus.h"
+#include "server/base/err.h"
 #include "server/consensus/members/members.h"
 #include "server/consensus/members/membership.h"
 #include "server/system/log.h"

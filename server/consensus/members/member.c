@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/arn/arn.h"
+#include "server/base/must.h"
 
 enum { PORT_MAX = 65535 };
 

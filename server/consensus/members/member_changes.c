@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/problem.h"
 #include "server/api/operator/settings/api.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/calls.h"
 #include "server/consensus/core/core_level.h"
 #include "server/consensus/core/core_space.h"

@@ -8,8 +8,8 @@
  */
 #pragma once
 
-#include "base/list.h"
-#include "base/rng.h"
+#include "server/base/list.h"
+#include "server/base/rng.h"
 #include "server/consensus/core/turn.h"
 #include "server/consensus/members/member.h"
 

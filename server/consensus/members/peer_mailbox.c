@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/queue.h"
 
 enum { FRAMES_MAX = 1024 };

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 struct peer_mailbox;
 

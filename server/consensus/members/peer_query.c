@@ -2,10 +2,10 @@
 
 #include <errno.h>
 
-#include "base/err.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/err.h"
 
 int peer_query_unpack(const struct peer_query *peer_query, const struct operation *operation,
                       ProtobufCMessage **out)

@@ -7,8 +7,8 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "server/api/operation.h"
+#include "server/base/bytes.h"
 
 struct peer_query {
     const char *action;   /* An operation's name, or another name that the managers agree on. */

@@ -20,8 +20,8 @@
 #include <sys/socket.h>
 #include <uv.h>
 
-#include "base/bytes.h"
 #include "proto/peer.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/consensus/members/member.h"
 #include "server/net/tls/tls.h"
 

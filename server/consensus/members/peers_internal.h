@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "base/list.h"
 #include "proto/limits/consensus.h"
+#include "server/base/list.h"
 #include "server/consensus/members/peers.h"
 #include "server/net/grpc/frame.h"
 #include "server/net/stream.h"

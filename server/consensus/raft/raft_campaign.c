@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/consensus/raft/raft_internal.h"
 
 enum {

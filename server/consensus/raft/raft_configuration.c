@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "server/consensus/raft/raft_internal.h"
 
 int raft_node_configuration_decode(struct bytes bytes, struct raft_configuration *out)

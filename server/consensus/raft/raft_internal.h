@@ -5,8 +5,8 @@
 
 #include <raft.h>
 
-#include "base/rng.h"
 #include "proto/limits/consensus.h"
+#include "server/base/rng.h"
 #include "server/consensus/raft/raft_node.h"
 #include "server/consensus/raft/raft_wire.h"
 #include "server/manager/detection/election_timer.h"

@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "server/consensus/raft/raft_internal.h"
 
 /* Rule 2, and one change at a time: libraft refuses the next until it is notified that the last is

@@ -4,8 +4,8 @@
  */
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/raft/raft_internal.h"
 
 static void *heap_malloc(void *context, size_t size)

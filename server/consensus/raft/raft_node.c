@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/raft/raft_internal.h"
 
 int raft_node_term_at(struct raft_node *node, uint64_t index, uint64_t *out)

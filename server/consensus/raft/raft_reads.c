@@ -3,8 +3,8 @@
  * within the term confirms that it knew of no newer term at that time. A majority of such responses
  * to a seq sent after a read started proves that no other leader had committed anything by then.
  */
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "server/consensus/raft/raft_internal.h"
 
 void raft_node_reset_acks(struct raft_node *node)

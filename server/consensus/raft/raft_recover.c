@@ -3,8 +3,8 @@
  */
 #include <errno.h>
 
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "server/consensus/raft/raft_internal.h"
 
 /* Skip the terms that other managers may have reached meanwhile. What they promised, and what

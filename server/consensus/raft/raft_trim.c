@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "server/consensus/raft/raft_internal.h"
 
 enum { SHORT_TAIL_ENTRIES = 512 };

@@ -7,8 +7,8 @@
 #include <raft.h>
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/peer.pb-c.h"
+#include "server/base/bytes.h"
 
 /* A frame together with the message that it holds. Set it up with wire_encode() or its variants. It
  * points into itself, so it must not be moved. */

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/consensus/raft/snapshot_serve.h"
 #include "server/consensus/raft/snapshot_work.h"

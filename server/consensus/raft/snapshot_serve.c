@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/crc32c.h"
+#include "server/base/crc32c.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/system/log.h"
 #include "storage/snapshot.h"

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/scope.h"
+#include "server/base/err.h"
+#include "server/base/scope.h"
 #include "server/consensus/core/core_internal.h"
 
 static int begin(struct snapshot_work *work)

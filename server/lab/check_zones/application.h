@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/lab/layout.h"
 #include "server/lab/rehearsal/service.h"
 

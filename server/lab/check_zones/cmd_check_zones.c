@@ -7,9 +7,9 @@
 #include <sys/param.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/level/version.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/no_lab.h"
 #include "server/cli/reply.h"

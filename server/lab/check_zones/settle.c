@@ -2,9 +2,9 @@
 
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/doctor/findings.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 #include "server/lab/ready.h"

@@ -3,8 +3,8 @@
 #include <stdarg.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
 #include "server/lab/rehearsal/interactive/live_run.h"

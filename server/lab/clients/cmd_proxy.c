@@ -9,9 +9,9 @@
 #include <string.h>
 #include <sys/prctl.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/no_lab.h"
 #include "server/lab/clients/aws_proxy.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/cli/reply.h"
 #include "server/lab/rehearsal/service.h"
 #include "server/lab/rehearsal/timeline.h"

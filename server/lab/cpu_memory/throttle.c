@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/daemon.h"
 #include "server/system/procfs.h"
 #include "server/worker/impair/process_table.h"

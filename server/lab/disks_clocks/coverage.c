@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/task/short_id.h"
+#include "server/base/mem.h"
 #include "server/lab/daemon.h"
 #include "server/lab/disks_clocks/reach.h"
 #include "server/system/log.h"

@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/lab/disks_clocks/failed_calls.h"
 #include "server/lab/faults/fault.h"
 

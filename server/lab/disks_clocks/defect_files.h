@@ -6,7 +6,7 @@
 
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/lab/disks_clocks/defect_table.h"
 #include "server/lab/layout.h"
 

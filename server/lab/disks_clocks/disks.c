@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/task/volume.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/daemon.h"
 #include "server/lab/disks_clocks/defect_table.h"

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/daemon.h"
 #include "server/lab/disks_clocks/defect_files.h"
 #include "server/lab/disks_clocks/file_limits.h"

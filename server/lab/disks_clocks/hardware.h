@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 #include "server/lab/disks_clocks/coverage.h"
 #include "server/lab/faults/fault.h"
 

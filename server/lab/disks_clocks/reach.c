@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/disks_clocks/defect_table.h"
 #include "server/lab/disks_clocks/vdso_clock.h"
 #include "server/system/procfs.h"

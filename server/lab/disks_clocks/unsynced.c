@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/lab/disks_clocks/defect_table.h"
 #include "server/worker/supervisor/root.h"
 #include "server/worker/volumes/disk_image.h"

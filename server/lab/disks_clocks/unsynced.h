@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Do what Linux does when it cannot write a file back: its pages stay in the cache and are clean,
  * but the disk has the old data. `key` is from defect_file_key(), and is ignored unless it names a

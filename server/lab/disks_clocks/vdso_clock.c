@@ -11,8 +11,8 @@
 #include <sys/auxv.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/procfs.h"
 #include "storage/files/file.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"

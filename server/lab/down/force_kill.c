@@ -9,10 +9,10 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/lab/down/workers.h"
 #include "server/lab/machine.h"
 #include "server/lab/proc.h"

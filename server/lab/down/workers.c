@@ -7,9 +7,9 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/cli/logs/task_files.h"
 #include "server/lab/machine.h"
 #include "server/system/log.h"

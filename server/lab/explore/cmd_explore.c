@@ -7,9 +7,9 @@
 #include <signal.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/safe_text.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/safe_text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/lab/explore/findings.h"

@@ -1,6 +1,6 @@
 #include "server/lab/explore/search.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 enum {
     BASELINE_SECONDS = 3,

@@ -2,7 +2,7 @@
 
 #include <limits.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 /* A stable service's program may still be starting, and the load has to reach it again. */
 enum { SETTLE_SECONDS = 1 };

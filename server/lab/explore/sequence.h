@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
-#include "base/rng.h"
+#include "server/base/bytes.h"
+#include "server/base/rng.h"
 #include "server/lab/explore/catalog.h"
 
 /* Short enough that shrinking can try every subset. */

@@ -3,8 +3,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/faults/lab_inventory.h"
 #include "server/lab/ready.h"

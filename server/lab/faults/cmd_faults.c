@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/advice.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"

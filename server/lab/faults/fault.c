@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/faults/kinds/kinds.h"
 #include "server/lab/network/containers/filter_namespaces.h"
 

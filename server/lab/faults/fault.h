@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/lab/faults/target.h"
 #include "server/lab/faults/tokenizer.h"
 #include "server/lab/faults/touched.h"

@@ -4,9 +4,9 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 #include "server/lab/daemon.h"

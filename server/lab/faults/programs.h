@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/lab/faults/fault.h"
 
 /* A subset of the inventory's tasks. Valid until the next lab_inventory_refresh(). */

@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "server/lab/faults/lab_inventory.h"
 #include "server/lab/faults/tokenizer.h"
 

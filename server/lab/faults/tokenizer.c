@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/number.h"
-#include "base/scope.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/number.h"
+#include "server/base/scope.h"
 
 void words_refuse(struct words *words, const char *format, ...)
 {

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { WORDS_MAX = 24 };
 

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 enum { POLL_INTERVAL_MS = 250, API_TIMEOUT_MS = 1000, DNS_TIMEOUT_US = 300 * 1000 };
 enum { DNS_PORT_OFFSET = 3 }; /* From the port of a manager's API. */

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/balancing/node_addresses.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 #include "server/lab/load/discovery.h"

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 
 enum { HTTP_PORT = 80, HTTPS_PORT = 443 };

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/number.h"
-#include "base/rng.h"
 #include "proto/history/linear.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/number.h"
+#include "server/base/rng.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 

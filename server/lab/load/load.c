@@ -11,10 +11,10 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/channel_unverified.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"

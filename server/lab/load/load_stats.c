@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/sorted.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
 
 enum { FIRST_CAPACITY = 1024, MILLION = 1000 * 1000 };
 

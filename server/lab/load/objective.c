@@ -1,6 +1,6 @@
 #include "server/lab/load/objective.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 /* Append a percentage, without rounding to 0% or 100%. */
 static void append_share(struct buffer *out, size_t part, size_t whole)

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/lab/load/load_stats.h"
 
 enum { OBJECTIVE_WHOLE = 1000 * 1000 }; /* Shares are in millionths. */

@@ -2,8 +2,8 @@
 
 #include <ctype.h>
 
-#include "base/mem.h"
-#include "base/sorted.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
 
 /* Append each number that is terminated by a line feed to `out`. */
 static void read_keys(struct bytes text, struct buffer *out)

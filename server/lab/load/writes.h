@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/lab/load/load_stats.h"
 
 struct writes_check {

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
 #include "proto/history/linear.h"
+#include "server/base/mem.h"
 #include "server/lab/operations/op_checks.h"
 
 enum {

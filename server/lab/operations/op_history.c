@@ -4,10 +4,10 @@
 #include <strings.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/safe_text.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
+#include "server/base/text.h"
+#include "server/base/utf8.h"
 
 enum { FUNCTION_BYTES = 40, VALUE_SHOWN_BYTES = 60, ERROR_BYTES = 200, FIRST_CAPACITY = 256 };
 

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum {
     OP_HISTORY_OPS_MAX = 1000 * 1000,

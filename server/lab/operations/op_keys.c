@@ -3,7 +3,7 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/operations/op_checks.h"
 
 static int compare_keys(const void *left, const void *right)

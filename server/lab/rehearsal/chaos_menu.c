@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 const struct chaos_entry chaos_menu[] = {
     {"kill", CHAOS_MANAGER, "", NULL, true},

@@ -8,10 +8,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/number.h"
 #include "proto/level/version.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/no_lab.h"

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
+#include "server/base/utf8.h"
 #include "server/cli/reply.h"
 #include "server/lab/load/sample.h"
 #include "server/lab/rehearsal/service.h"

@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/number.h"
 #include "server/lab/rehearsal/timeline.h"
 #include "server/net/address.h"
 #include "server/net/channel_unverified.h"

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/clock.h"
 #include "storage/files/file.h"
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { LINE_PIPE_MIB_MAX = 256 }; /* The pipe breaks after this much. */
 

@@ -1,7 +1,7 @@
 #include "server/lab/rehearsal/lost_workers.h"
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 #include "server/lab/rehearsal/timeline.h"

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/lab/rehearsal/definition.h"
 #include "storage/files/file.h"

@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/lab/layout.h"
 #include "server/lab/proc.h"
 

@@ -1,6 +1,6 @@
 #include "server/lab/rehearsal/rehearse.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/load/history.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/play/play.h"

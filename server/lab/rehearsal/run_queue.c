@@ -7,8 +7,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/system/clock.h"
 
 enum {

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/task/aws_times.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/faults/tokenizer.h"
 #include "server/lab/network/nodes/faults.h"

@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/lab/layout.h"
 #include "server/lab/load/load.h"
 #include "server/lab/load/objective.h"

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 /* How to call the API. */
 struct service_api {

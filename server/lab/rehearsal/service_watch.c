@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/faults/lab_inventory.h"
 #include "server/lab/load/discovery.h"

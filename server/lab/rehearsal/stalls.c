@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 static unsigned sum_before_ms(const struct stalls *stalls, int64_t at_ms)
 {

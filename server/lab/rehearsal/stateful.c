@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/crc32c.h"
+#include "server/base/mem.h"
 #include "server/lab/rehearsal/definition.h"
 #include "server/lab/rehearsal/play/play.h"
 #include "server/worker/network/loopback.h"

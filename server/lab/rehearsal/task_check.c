@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/rehearsal/tool.h"
 
 static struct tool *start_command(const struct scenario_watch *watch, const char *dir,

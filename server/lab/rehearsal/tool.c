@@ -9,9 +9,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/lab/ready.h"
 #include "server/system/clock.h"

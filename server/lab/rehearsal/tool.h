@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 struct tool_options {
     const char *command;

@@ -5,9 +5,9 @@
 #include <sys/param.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/control.h"
 #include "server/lab/not_emulated.h"

@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 
 enum {

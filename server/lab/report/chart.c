@@ -1,7 +1,7 @@
 #include "server/lab/report/chart.h"
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/load/load_stats.h"
 #include "server/lab/report/markup.h"

@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append the chart of a result (result.h), whose duration must be above 0. */
 void chart_draw(const json_t *result, struct buffer *out);

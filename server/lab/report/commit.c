@@ -3,7 +3,7 @@
 #include <libgen.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/program.h"
 
 #undef basename /* Files that are compiled together with this one need that of string.h. */

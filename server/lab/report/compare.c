@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "base/timestamp.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 #include "server/cli/reply.h"
 #include "server/lab/load/load_stats.h"
 #include "server/lab/report/report.h"

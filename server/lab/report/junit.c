@@ -5,7 +5,7 @@
  * plus one for running to the end. GitLab tracks a case across runs by class and name, drops cases
  * with duplicate names, and shows a failure's text but not its message.
  */
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/report/markup.h"
 #include "server/lab/report/report.h"

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/cli_command.h"
 #include "server/lab/rehearsal/playlist.h"
 #include "server/lab/report/compare.h"

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 
 enum {

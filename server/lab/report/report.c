@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/timestamp.h"
+#include "server/base/mem.h"
+#include "server/base/timestamp.h"
 #include "server/cli/reply.h"
 
 enum { LOCATIONS_MAX = 10 }; /* Maximum number of failures named in the summary. */

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { REPORT_FORMAT = 1 }; /* Incremented when a member is removed or changes its meaning. */
 

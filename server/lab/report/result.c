@@ -1,6 +1,6 @@
 #include "server/lab/report/result.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/not_emulated.h"
 #include "server/lab/report/report.h"

@@ -4,8 +4,8 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/report/busy.h"
 #include "server/lab/report/report.h"

@@ -1,8 +1,8 @@
 /*
  * Adds the measurements of the watch and the load to a result: leaders, zones and services.
  */
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/report/result.h"
 #include "server/lab/world.h"

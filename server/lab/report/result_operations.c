@@ -3,8 +3,8 @@
  */
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/sorted.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
 #include "server/lab/report/result.h"
 
 /* The plot has one point for each outcome in each cell of a grid, whose rows double in latency. */

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "base/err.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 
 static int64_t wall_s(void)
 {

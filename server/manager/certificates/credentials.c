@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/base64.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/pem.h"
 #include "server/system/random_bytes.h"

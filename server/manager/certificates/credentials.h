@@ -14,7 +14,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/consensus/members/member.h"
 #include "server/net/tls/tls.h"
 #include "storage/env/seal.h"

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/must.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 #include "server/consensus/core/core_internal.h"
 #include "server/manager/certificates/sign.h"
 

@@ -7,9 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "proto/limits/consensus.h"
 #include "proto/peer.pb-c.h"
+#include "server/base/bytes.h"
 
 struct core;
 

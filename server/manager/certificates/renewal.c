@@ -5,9 +5,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/pem.h"
 #include "server/system/log.h"

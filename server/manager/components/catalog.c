@@ -1,6 +1,6 @@
 /* The components of a manager. A new service that has one needs an entry here. */
-#include "base/must.h"
-#include "base/text.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/manager/components/core_components.h"
 #include "server/manager/http/proxy/moto_gateway.h"
 #include "server/services/autoscaling/manager/component.h"

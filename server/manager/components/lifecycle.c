@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/operator/settings/catalog.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/manager_internal.h"
 
 /* A state that a component has created. */

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/call_wait.h"
 
 enum { COMMIT_POLL_MS = 10 }; /* Used while a new leader waits for its tables to catch up. */

@@ -3,9 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/prefetch.pb-c.h"
@@ -28,6 +25,9 @@
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/dispatch/aws_start.h"
 #include "server/manager/dispatch/connect_orders.h"
 #include "server/manager/dispatch/environment_files.h"

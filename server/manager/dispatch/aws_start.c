@@ -2,9 +2,6 @@
 
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/aws_times.h"
@@ -15,6 +12,9 @@
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 #define CANNOT_PULL       "CannotPullContainerError"
 #define CANNOT_INITIALIZE "ResourceInitializationError"

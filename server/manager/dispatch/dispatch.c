@@ -7,11 +7,11 @@
 
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/text.h"
 #include "proto/lease.pb-c.h"
 #include "proto/prefetch.pb-c.h"
 #include "server/api/state/apply.h"
+#include "server/base/err.h"
+#include "server/base/text.h"
 #include "server/manager/detection/clock_vote.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/manager/dispatch/leader_calls.h"

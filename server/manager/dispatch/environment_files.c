@@ -4,8 +4,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/logs/firelens.h"
 #include "proto/sigv4/canonical.h"
@@ -13,6 +11,8 @@
 #include "proto/task/task_requires.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/sts/session.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/random_bytes.h"
 
 enum { DATE_BYTES = sizeof "20260801T120000Z", DAY_CHARS = 8, LINK_S = 12 * 60 * 60 };

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/ecs/task/leased.h"
 #include "server/api/state/apply.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/manager/dispatch/worker_timeouts.h"
 

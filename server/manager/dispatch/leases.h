@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/list.h"
 #include "scheduler/view/seqmap.h"
+#include "server/base/list.h"
 
 struct change;
 struct dispatch;

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#include "base/err.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/instance/flapping.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
 #include "server/manager/dispatch/dispatch.h"
 #include "server/system/log.h"
 

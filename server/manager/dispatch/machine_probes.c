@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/dispatch/pulls.h"
 
 enum {

@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/rpc.h"
@@ -16,6 +14,8 @@
 #include "server/api/ec2/map/map_subnets.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/map_pace.h"

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/consensus/core/core.h"
 #include "server/net/grpc/grpc_server.h"
 

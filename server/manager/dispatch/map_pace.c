@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 
 void map_pace_fini(struct map_pace *pace)
 {

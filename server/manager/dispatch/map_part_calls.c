@@ -4,14 +4,14 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/sorted.h"
 #include "proto/codec/message.h"
 #include "proto/limits/rpc.h"
 #include "proto/network/map_scope.h"
 #include "server/api/ec2/map/map_index.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/sorted.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/map_pace.h"

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/unpacking.h"
 #include "proto/network.pb-c.h"
+#include "server/base/mem.h"
 #include "server/manager/features/dns/dns_responder.h"
 
 enum { ANSWER_BYTES = DNS_TCP_MAX - 64 }; /* The worker adds a little. */

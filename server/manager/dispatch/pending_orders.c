@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/sorted.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
 
 void pending_orders_reset(struct pending_orders *pending, uint64_t newest)
 {

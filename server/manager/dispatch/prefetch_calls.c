@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/prefetch.pb-c.h"
 #include "scheduler/placement/fit.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
+#include "server/base/text.h"
 #include "server/manager/dispatch/assignments.h"
 
 /* ---- an order */

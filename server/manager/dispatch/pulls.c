@@ -1,6 +1,6 @@
 #include "server/manager/dispatch/pulls.h"
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/manager/dispatch/worker_timeouts.h"
 

@@ -1,10 +1,10 @@
 #include "server/manager/dispatch/reports.h"
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/limits/rpc.h"
 #include "server/api/state/apply.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/core_level.h"
 #include "server/manager/dispatch/assignments.h"
 

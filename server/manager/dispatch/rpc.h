@@ -6,8 +6,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/list.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/list.h"
 #include "server/net/tls/identity.h"
 
 enum rpc_kind {

@@ -7,14 +7,14 @@
 #include <time.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/unpacking.h"
 #include "proto/lease.pb-c.h"
 #include "proto/prefetch.pb-c.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/certificates/sign.h"
 #include "server/manager/dispatch/map_calls.h"

@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/limits/secrets.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/secret.h"
@@ -16,6 +14,8 @@
 #include "server/api/iam/service_role.h"
 #include "server/api/secretsmanager/value_from.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 /* ---- authorization */
 

@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 void sessions_clear(struct sessions *sessions)
 {

@@ -3,9 +3,6 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/volumes.h"
@@ -13,6 +10,9 @@
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/inventory.h"
 #include "server/api/volumes/orders.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/watch_server.h"

@@ -13,8 +13,8 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "base/bytes.h"
-#include "base/list.h"
+#include "server/base/bytes.h"
+#include "server/base/list.h"
 #include "server/net/grpc/grpc_server.h"
 
 enum {

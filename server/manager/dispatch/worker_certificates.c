@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/operator/tokens.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/manager/dispatch/register.h"
 #include "server/net/tls/join_token.h"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
+#include "server/base/mem.h"
 
 enum { REPORT_INTERVAL_MS = 5000 };
 

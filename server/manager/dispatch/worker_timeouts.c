@@ -1,13 +1,13 @@
-#include "server/manager/dispatch/worker_timeouts.h"
 #include "proto/task/interruption.h"
+#include "server/manager/dispatch/worker_timeouts.h"
 
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/impair/injections.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/dispatch/machine_probes.h"
 #include "server/manager/dispatch/pulls.h"
 #include "server/manager/dispatch/reports.h"

@@ -5,7 +5,7 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include "base/crc32c.h"
+#include "server/base/crc32c.h"
 #include "server/manager/http/http_internal.h"
 
 static uint32_t hash_text(uint32_t hash, const char *text)

@@ -9,15 +9,15 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/sigv4/signature.h"
 #include "server/api/iam/key_mark.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
 #include "server/api/sts/session.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/http_internal.h"

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "base/err.h"
-#include "base/text.h"
 #include "server/api/iam/oidc/api.h"
 #include "server/api/sts/api.h"
+#include "server/base/err.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/audit/audit_record.h"
 #include "server/manager/guard.h"

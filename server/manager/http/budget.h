@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 
 enum {
     BUDGET_COST = 1 << 20,           /* A caller's budget. A byte of a request costs 1. */

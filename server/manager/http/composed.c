@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/err.h"
 #include "proto/codec/message.h"
+#include "server/base/err.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/guard.h"
 #include "server/system/log.h"

@@ -15,15 +15,15 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#include "base/bytes.h"
-#include "base/list.h"
-#include "base/rng.h"
 #include "proto/codec/problem.h"
 #include "proto/sigv4/signature.h"
 #include "proto/wire/rest.h"
 #include "server/api/operation.h"
 #include "server/api/render.h"
 #include "server/api/sts/session.h"
+#include "server/base/bytes.h"
+#include "server/base/list.h"
+#include "server/base/rng.h"
 #include "server/consensus/members/inquiries.h"
 #include "server/manager/features/prometheus/histogram.h"
 #include "server/manager/http/budget.h"

@@ -22,13 +22,13 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
 #include "server/api/ecs/task/execute.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/manager/components/component.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/backups/backups.h"

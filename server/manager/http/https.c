@@ -7,10 +7,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/dns/live_managers.h"
 #include "server/net/tls/authority.h"

@@ -13,7 +13,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "storage/env/env.h"
 
 struct https;

@@ -3,13 +3,13 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/body_limits.h"
 #include "proto/codec/json.h"
 #include "proto/limits/api.h"
 #include "proto/wire/cbor.h"
 #include "proto/wire/form.h"
 #include "proto/wire/xml.h"
+#include "server/base/text.h"
 
 #define FORM_TYPE "application/x-www-form-urlencoded"
 

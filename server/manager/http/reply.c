@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/http/audit_calls.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/http/proxy/gateway.h"

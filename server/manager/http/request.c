@@ -4,8 +4,6 @@
  */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
@@ -17,6 +15,8 @@
 #include "server/api/iam/api.h"
 #include "server/api/iam/unsupported.h"
 #include "server/api/secretsmanager/api.h"
+#include "server/base/err.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/balancing/request_errors.h"

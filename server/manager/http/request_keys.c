@@ -3,9 +3,9 @@
 #include <gnutls/gnutls.h>
 #include <string.h>
 
-#include "base/text.h"
-#include "base/timestamp.h"
 #include "server/api/operation.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 #include "server/manager/core_loop.h"
 
 static void put_key(struct access *access, const char *name, const char *value)

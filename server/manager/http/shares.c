@@ -8,9 +8,9 @@
  */
 #include <sys/param.h>
 
-#include "base/mem.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/operator/api.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/calls.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/http/http_internal.h"

@@ -1,9 +1,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/codec/json.h"
 #include "proto/level/level.h"
+#include "server/base/must.h"
 #include "server/manager/components/component.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/backups/backups.h"

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/wire/form.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/http/protocol.h"
 
 enum { WORD_CHARS = 64 };

@@ -2,7 +2,7 @@
 
 #include <zlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 enum { PIECE = 16384, GZIP_ONLY = 16, WINDOW_BITS = 15 };
 

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum unzip_outcome {
     UNZIP_MALFORMED = 1,

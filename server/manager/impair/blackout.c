@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
 #include "server/api/impair/injections.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/impair/outcomes.h"

@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/task/fault_injection.h"
 #include "server/api/impair/injections.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/watch_server.h"

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/consensus/core/call.h"
 #include "server/net/grpc/grpc_server.h"
 #include "storage/env/env.h"

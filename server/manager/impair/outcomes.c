@@ -1,8 +1,8 @@
 #include "server/manager/impair/outcomes.h"
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/impair/inject.h"
+#include "server/base/mem.h"
 
 struct submitted {
     struct call call;

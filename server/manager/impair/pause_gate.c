@@ -1,6 +1,6 @@
 #include "server/manager/impair/pause_gate.h"
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/manager/crash_handler.h"
 
 void pause_gate_init(struct pause_gate *pause_gate)

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 
 enum { ADDRESS_BYTES = 16, BITS_IN_BYTE = 8, V4_BITS = 32, V6_BITS = 128, V4_AT = 12 };
 

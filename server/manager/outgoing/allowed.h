@@ -17,7 +17,7 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 struct allowed;
 

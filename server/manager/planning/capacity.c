@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 /* Takes ownership of `pool`. */
 static void add(struct capacity *capacity, char *pool, uint32_t base, uint32_t weight)

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/hex.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "scheduler/schedule.h"
+#include "server/base/endian.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/manager/dispatch/worker_timeouts.h"
 #include "server/manager/planning/planning.h"
 

@@ -7,8 +7,8 @@
 #include <pthread.h>
 #include <stdbool.h>
 
-#include "base/rng.h"
 #include "proto/command.pb-c.h"
+#include "server/base/rng.h"
 #include "server/consensus/core/turn.h"
 
 struct dispatch;

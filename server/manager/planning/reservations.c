@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/planning/planning.h"
 #include "server/services/autoscaling/api/tables.h"
 

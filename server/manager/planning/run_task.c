@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
@@ -15,6 +13,8 @@
 #include "server/api/command_build.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/policy.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/planning.h"
 #include "server/manager/planning/task_needs.h"

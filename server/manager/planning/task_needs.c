@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/channel.h"
@@ -12,6 +10,8 @@
 #include "proto/task/service_connect.h"
 #include "proto/task/task_network.h"
 #include "proto/task/task_requires.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 struct view_quantity *quantities_of(State__Quantity *const *from, size_t count)
 {

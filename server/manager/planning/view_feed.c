@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/task/attributes.h"
 #include "proto/task/target_health.h"
 #include "proto/task/task_network.h"
@@ -13,6 +11,8 @@
 #include "server/api/state/tables.h"
 #include "server/api/volumes/pool.h"
 #include "server/api/volumes/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
 #include "server/manager/planning/view_service.h"

@@ -3,8 +3,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/task/task_network.h"
 #include "server/api/ecs/deployment/breaker_limits.h"
 #include "server/api/ecs/service/service.h"
@@ -13,6 +11,8 @@
 #include "server/api/state/tables.h"
 #include "server/api/volumes/policy.h"
 #include "server/api/volumes/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
 #include "server/manager/planning/view_shift.h"

@@ -13,8 +13,8 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "base/bytes.h"
-#include "base/list.h"
+#include "server/base/bytes.h"
+#include "server/base/list.h"
 
 enum { ASK_PIECE_BYTES = 64 << 10 }; /* Max bytes received at once. */
 

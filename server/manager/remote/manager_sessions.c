@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/features/dns/live_managers.h"
 #include "server/manager/remote/remote_internal.h"
 

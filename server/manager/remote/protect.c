@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/operation.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/remote/find_task.h"
 #include "server/net/queue.h"
 #include "server/net/tls/identity.h"

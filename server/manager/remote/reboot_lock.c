@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/net/grpc/frame.h"
 
 void reboot_lock_release(struct reboot_lock *lock)

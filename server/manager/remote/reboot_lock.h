@@ -8,8 +8,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/ask.pb-c.h"
+#include "server/base/bytes.h"
 
 enum {
     REBOOT_LOCK_MS = 120000, /* By then a machine that goes down is no longer healthy. */

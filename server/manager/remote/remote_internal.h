@@ -4,10 +4,10 @@
  */
 #pragma once
 
-#include "base/list.h"
 #include "proto/ask.pb-c.h"
 #include "proto/worker.pb-c.h"
 #include "scheduler/view/textmap.h"
+#include "server/base/list.h"
 #include "server/consensus/members/member.h"
 #include "server/machine_checks/machine_job.h"
 #include "server/manager/dispatch/watch_server.h"

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/features/doctor/port_plan.h"
 #include "server/manager/remote/find_task.h"
 #include "server/manager/remote/top.h"

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/manager/remote/byte_stream.h"
 #include "server/manager/remote/session_relay.h"
 #include "server/manager/remote/usage.h"

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/list.h"
-#include "base/mem.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 
 enum { SILENT_TICKS = 3 }; /* After this many silent ticks the other end counts as gone. */
 

@@ -1,6 +1,6 @@
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/remote/byte_stream.h"
 
 struct stream_splice;

@@ -6,9 +6,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/list.h"
-#include "base/mem.h"
 #include "proto/limits/rpc.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 #include "server/net/tunnel.h"
 #include "server/system/log.h"
 

@@ -3,14 +3,14 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
 #include "server/api/state/tables.h"
 #include "server/api/sts/session.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/remote/find_task.h"
 #include "server/net/tls/identity.h"

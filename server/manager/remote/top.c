@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/remote/service_tasks.h"
 #include "server/net/grpc/frame.h"

@@ -7,8 +7,8 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "base/bytes.h"
 #include "proto/ask.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/manager/remote/usage.h"
 
 struct remote_top;

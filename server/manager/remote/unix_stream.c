@@ -2,9 +2,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/remote/byte_stream.h"
 
 struct pipe {

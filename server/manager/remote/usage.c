@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
 #include "scheduler/view/textmap.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/remote/usage_internal.h"
 
 enum { KIB = 1024 };

@@ -10,9 +10,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/scope.h"
 #include "proto/ask.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/scope.h"
 #include "storage/env/env.h"
 
 struct usages;

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "scheduler/view/textmap.h"
+#include "server/base/mem.h"
 #include "server/manager/features/prometheus/exposition.h"
 #include "server/manager/remote/usage_internal.h"
 

@@ -2,10 +2,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hex.h"
 #include "proto/arn/arn.h"
 #include "proto/limits/names.h"
 #include "server/api/render.h"
+#include "server/base/hex.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/remote/usage_internal.h"
 

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
 #include "server/manager/remote/find_task.h"
 #include "server/manager/remote/remote_internal.h"
 #include "server/net/tls/identity.h"

@@ -4,10 +4,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/operator/settings/catalog.h"
 #include "server/api/operator/settings/stored.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/components/lifecycle.h"
 
 /* Return the index after the group that starts at `first`. */

@@ -2,9 +2,9 @@
 
 #include <inttypes.h>
 
-#include "base/text.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/operator/settings/catalog.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/components/lifecycle.h"
 #include "server/manager/manager_internal.h"

@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/must.h"
 #include "proto/limits/consensus.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/must.h"
 
 void frame_reader_fini(struct frame_reader *reader)
 {

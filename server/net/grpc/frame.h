@@ -13,7 +13,7 @@
 
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { FRAME_HEAD = 4 };
 

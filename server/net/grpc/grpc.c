@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/must.h"
 #include "proto/limits/rpc.h"
+#include "server/base/endian.h"
+#include "server/base/must.h"
 
 enum { TIMEOUT_DIGITS = 8 }; /* Max digits of a grpc-timeout. */
 

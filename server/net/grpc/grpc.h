@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Numbers and meanings are gRPC's. */
 enum grpc_status {

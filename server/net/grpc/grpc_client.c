@@ -6,11 +6,11 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/limits/rpc.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/address.h"
 #include "server/net/grpc/http2_link.h"
 

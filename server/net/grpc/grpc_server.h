@@ -15,7 +15,7 @@
 #include <sys/socket.h>
 #include <uv.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/net/grpc/grpc.h"
 #include "server/net/tls/tls.h"
 

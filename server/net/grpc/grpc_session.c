@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/limits/rpc.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /*
  * A call:

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/net/grpc/grpc_server.h"
 #include "server/net/grpc/http2.h"
 

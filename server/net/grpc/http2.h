@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/list.h"
+#include "server/base/bytes.h"
+#include "server/base/list.h"
 
 enum {
     HTTP2_FIELDS_BYTES = 16 << 10, /* All header fields of a message: RFC 9113 6.5.2. */

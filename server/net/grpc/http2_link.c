@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 /*
  * Silence is counted in timer ticks of half the keepalive time, instead of being measured. A

@@ -6,9 +6,9 @@
 #include <openssl/x509.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/hex.h"
-#include "base/must.h"
+#include "server/base/endian.h"
+#include "server/base/hex.h"
+#include "server/base/must.h"
 #include "server/net/tls/pem.h"
 
 static const char *const role_names[] = {

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 struct x509_st;        /* OpenSSL's X509. */
 struct X509_pubkey_st; /* OpenSSL's X509_PUBKEY. */

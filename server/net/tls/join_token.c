@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/must.h"
+#include "server/base/hex.h"
+#include "server/base/must.h"
 
 static const char *const roles[] = {[TOKEN_MANAGER] = "manager", [TOKEN_WORKER] = "worker"};
 

@@ -4,7 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 #include "server/net/tls/identity.h"
 
 static BIO *new_read_bio(struct bytes pem)

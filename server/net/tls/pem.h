@@ -9,7 +9,7 @@
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Return the first object of that type in `pem`, or NULL. The caller frees the result. */
 X509 *pem_certificate(struct bytes pem);

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/tls/pem.h"
 #include "server/net/tls/tls_internal.h"
 

@@ -17,8 +17,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/scope.h"
+#include "server/base/bytes.h"
+#include "server/base/scope.h"
 #include "server/net/tls/identity.h"
 #include "server/net/tls/tls_psk.h"
 

@@ -4,9 +4,9 @@
 #include <openssl/hmac.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/hex.h"
-#include "base/must.h"
+#include "server/base/endian.h"
+#include "server/base/hex.h"
+#include "server/base/must.h"
 
 /* Sizes of the parts of a name. */
 enum { ID = 16, KEY = 16, EXPIRY = 8, CHECKSUM = 8, CHECKSUM_OFFSET = ID + KEY + EXPIRY };

@@ -3,7 +3,7 @@
 #include <dlfcn.h>
 #include <stdbool.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/log.h"
 
 #define LIBRARY "libcurl.so.4"

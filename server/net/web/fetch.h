@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { FETCH_TIMEOUT_MS = 10000, FETCH_BYTES_MAX = 256 << 10 };
 

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/network/cidr.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 #define MARKER_VARIABLE "CAIS_PROXY_IS_EXPORTED"

@@ -3,11 +3,11 @@
 #include <ctype.h>
 #include <errno.h>
 
-#include "base/base64.h"
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/base64.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/net/response_parser.h"
 #include "server/net/web/proxy.h"
 

@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/text.h"
-#include "base/timestamp.h"
+#include "server/base/base64.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 
 enum { SWITCHING_PROTOCOLS = 101 };
 

@@ -7,8 +7,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 static int try_to_bind(const char *address, uint32_t port, bool shared)
 {

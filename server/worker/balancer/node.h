@@ -16,8 +16,8 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "base/bytes.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/bytes.h"
 
 struct node;
 

@@ -1,7 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/node_files.h"

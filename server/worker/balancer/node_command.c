@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"

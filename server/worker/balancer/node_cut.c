@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/haproxy/proxy_cut.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"

@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/balancer/haproxy/proxy_fallback.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/haproxy/proxy_handover.h"

@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/bytes.h"
 
 #define CERTIFICATES_DIR "certificates"
 

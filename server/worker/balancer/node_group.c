@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"
 #include "server/worker/balancer/health/target_checks.h"

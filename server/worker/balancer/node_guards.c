@@ -6,8 +6,8 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/node_internal.h"
 #include "server/worker/network/filter/filter.h"

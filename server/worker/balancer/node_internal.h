@@ -8,8 +8,8 @@
 
 #include <uv.h>
 
-#include "base/bytes.h"
 #include "proto/network.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/haproxy/master_request.h"
 #include "server/worker/balancer/haproxy/proxy.h"

@@ -6,7 +6,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"

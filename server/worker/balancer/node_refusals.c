@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/node_files.h"
 #include "server/worker/balancer/node_internal.h"

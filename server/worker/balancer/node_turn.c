@@ -1,8 +1,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 /* Enough for most services to grow without a reload. A reload is not quite free: HAProxy answers
  * 408 to clients that have connected but not yet sent a request. */

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 struct slot_state {
     char address[INET6_ADDRSTRLEN]; /* "" if any address will do. */

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 static const struct traffic_row *find_polled(const struct poll_result *polled, pid_t pid,
                                              const struct traffic_row *like)

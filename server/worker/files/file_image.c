@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/images/image_store.h"
 #include "server/worker/images/image_view.h"
 #include "storage/files/file.h"

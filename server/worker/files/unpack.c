@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/program.h"
 #include "server/worker/images/image_layer.h"
 #include "storage/files/file.h"

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
-#include "base/utf8.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
+#include "server/base/utf8.h"
 
 /* MessagePack type bytes. The first three carry a count in their low bits. */
 enum {

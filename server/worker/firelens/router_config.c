@@ -3,10 +3,10 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/logs/firelens.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum { BUFFER_MB = 25 }; /* The ECS agent's Mem_Buf_Limit for a router without a memory limit. */
 

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 struct send_queue_limits {
     size_t unsent_count; /* Maximum messages not yet written to the socket. At least 1. */

@@ -8,10 +8,10 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 #include "server/worker/images/image_internal.h"
 #include "server/worker/runtime/names.h"

@@ -2,8 +2,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/images/image_internal.h"
 
 SCOPED(json_t *, json_decref);

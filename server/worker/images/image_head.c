@@ -9,9 +9,9 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/net/web/fetch.h"
 #include "server/net/web/proxy.h"
 #include "server/worker/images/image_internal.h"

@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/images/image_layer.h"
 #include "server/worker/images/image_reference.h"
 #include "server/worker/images/image_store.h"

@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/worker/images/image_paths.h"
 #include "server/worker/images/image_whiteout.h"
 #include "server/worker/images/image_xattrs.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/images/image_internal.h"
 #include "storage/files/file.h"
 

@@ -8,8 +8,8 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "storage/files/directory.h"
 
 #define PARTIAL_BLOB_PREFIX "oci-put-blob" /* Name prefix of skopeo's partial blobs. */

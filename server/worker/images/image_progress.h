@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/images/image_internal.h"
 
 enum image_download_outcome {

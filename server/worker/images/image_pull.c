@@ -16,9 +16,9 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/images/image_internal.h"
 #include "server/worker/supervisor/message_file.h"

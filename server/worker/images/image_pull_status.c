@@ -1,8 +1,8 @@
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/images/image_internal.h"
 #include "server/worker/runtime/names.h"

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 #define LOWER    "abcdefghijklmnopqrstuvwxyz"
 #define DIGITS   "0123456789"

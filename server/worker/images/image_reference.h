@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 #define DOCKER_HUB "docker.io"
 

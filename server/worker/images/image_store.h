@@ -24,8 +24,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/oci.pb-c.h"
+#include "server/base/scope.h"
 
 enum image_outcome {
     IMAGE_REFUSED = 1, /* *out_problem is the reason, for the user who runs the task. */

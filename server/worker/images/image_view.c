@@ -6,8 +6,8 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/must.h"
+#include "server/base/bytes.h"
+#include "server/base/must.h"
 #include "server/worker/images/image_internal.h"
 #include "server/worker/images/overlay.h"
 #include "storage/files/file.h"

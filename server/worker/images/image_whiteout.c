@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/images/image_xattrs.h"
 #include "server/worker/runtime/tree.h"
 #include "storage/files/directory.h"

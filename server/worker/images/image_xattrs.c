@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/images/overlay.h"
 #include "server/worker/supervisor/root.h"
 #include "storage/files/file.h"

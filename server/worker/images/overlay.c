@@ -5,7 +5,7 @@
 #include <sys/mount.h>
 #include <sys/xattr.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/worker/users/user_namespace.h"
 
 int overlay_mount(const char *target, unsigned long flags, struct buffer *options)

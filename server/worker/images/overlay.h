@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Mount overlayfs on the directory `target`. May append to `options`. */
 int overlay_mount(const char *target, unsigned long flags, struct buffer *options);

@@ -3,9 +3,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/sorted.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/images/prefetch_job.h"

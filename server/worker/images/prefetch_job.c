@@ -9,10 +9,10 @@
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/log.h"
 #include "server/system/spawn.h"
 #include "server/worker/images/image_internal.h"

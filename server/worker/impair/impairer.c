@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/fault_injection.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/system/procfs.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <sys/pidfd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/procfs.h"
 #include "server/worker/supervisor/process.h"
 #include "storage/files/file.h"

@@ -12,8 +12,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 #include "server/system/clock.h"
 #include "server/system/procfs.h"
 #include "server/worker/impair/process_table.h"

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 struct lease_file;
 

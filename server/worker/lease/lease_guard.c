@@ -9,8 +9,8 @@
 #include <sys/prctl.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/lease/lease_file.h"
 #include "server/worker/runtime/cgroup.h"
 #include "server/worker/runtime/cgroup_tree.h"

@@ -7,9 +7,9 @@
  */
 #pragma once
 
-#include "base/scope.h"
 #include "proto/supervise.pb-c.h"
 #include "proto/task/interruption.h"
+#include "server/base/scope.h"
 
 #define LEASE_RAN_OUT_REASON                                                                       \
     LEASE_EXPIRED_PREFIX                                                                           \

@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/system/random_bytes.h"
 #include "server/worker/logs/log_file.h"

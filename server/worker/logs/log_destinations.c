@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 
 enum { COPIES = 2 };

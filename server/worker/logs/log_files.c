@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
+#include "server/base/mem.h"
 #include "server/worker/logs/log_file.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"

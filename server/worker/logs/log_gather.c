@@ -5,8 +5,8 @@
 #include <unistd.h>
 #include <zstd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/log.h"
 #include "server/worker/logs/access_log.h"
 #include "server/worker/logs/log_output.h"

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/bytes.h"
 
 struct log_gather;
 

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { LOG_MARK_MS = 10 }; /* Text written within this time shares a mark. */
 

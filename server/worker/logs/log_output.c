@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/utf8.h"
 #include "proto/codec/unpacking.h"
 #include "proto/logs/log_events.h"
+#include "server/base/mem.h"
+#include "server/base/utf8.h"
 #include "server/worker/logs/log_marks.h"
 
 enum {

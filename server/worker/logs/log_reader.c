@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/logs/log_file.h"
 #include "server/worker/logs/log_marks.h"
 #include "storage/files/file.h"

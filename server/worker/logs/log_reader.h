@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/logs/log_files.h"
 
 /* The position of a byte in the output. */

@@ -15,10 +15,10 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/limits/rpc.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/tunnel.h"
 #include "server/system/log.h"
 #include "storage/files/file.h"

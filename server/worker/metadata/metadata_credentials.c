@@ -5,9 +5,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/list.h"
-#include "base/mem.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 
 enum {

@@ -7,8 +7,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/worker/session/manager_link.h"
 
 struct metadata_credentials;

@@ -4,10 +4,10 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/net/address.h"
 #include "server/worker/runtime/ports.h"
 #include "storage/files/file.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 
 enum { TIMEOUT_MS = 5000, TIME_BYTES = 40 };

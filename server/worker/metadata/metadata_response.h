@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/worker/usage.h"
 
 /* The calling container, parsed from "ID-SECRET-CONTAINER" in the path. */

@@ -8,9 +8,9 @@
 #include <netinet/in.h>
 #include <stdbool.h>
 
-#include "base/rng.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "server/base/rng.h"
 
 /* In a task definition: the addresses of its members, which are consecutive. */
 #define LOOPBACK_MEMBERS_VARIABLE "CAIS_MEMBER_HOSTS"

@@ -11,13 +11,13 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/network/cidr.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/program.h"
 #include "server/worker/network/network_veth.h"
 #include "server/worker/network/routes/netlink.h"

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/network/network_bridge.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/network_record.h"

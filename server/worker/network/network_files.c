@@ -7,13 +7,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/network/cidr.h"
 #include "proto/task/host_access.h"
 #include "proto/task/short_id.h"
 #include "proto/task/task_network.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_subnet.h"
 #include "storage/files/file.h"

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/program.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_rules.h"

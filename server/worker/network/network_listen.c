@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/network_record.h"

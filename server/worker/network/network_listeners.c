@@ -2,8 +2,8 @@
 
 #include <glob.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/network/network_subnet.h"
 #include "storage/files/file.h"
 

@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Replace the list of the worker in `dir`. Does nothing if the worker has no network. */
 int network_listeners_write(const char *dir, const struct buffer *list);

@@ -14,10 +14,10 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/worker/network/public/ipv6.h"
 #include "server/worker/users/user_namespace.h"
 #include "storage/files/file.h"

@@ -3,7 +3,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_bridge.h"
 #include "server/worker/network/network_conntrack.h"

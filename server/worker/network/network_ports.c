@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/mem.h"
-#include "base/rng.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
 #include "proto/task/docker_labels.h"
 #include "proto/task/task_definition.h"
+#include "server/base/crc32c.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 #include "server/worker/runtime/ports.h"
 
 struct binder {

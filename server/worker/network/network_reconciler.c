@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/network/network_listeners.h"
 #include "server/worker/network/network_record.h"
 #include "server/worker/network/nft.h"

@@ -8,8 +8,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/worker/network/network_subnet.h"
 
 enum network_record_outcome {

@@ -23,8 +23,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/bytes.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/network/nft.h"
 

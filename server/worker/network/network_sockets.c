@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 
 static void collect_socket(void *out, const struct nlmsghdr *message)
 {

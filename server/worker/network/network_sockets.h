@@ -7,7 +7,7 @@
 #include <linux/inet_diag.h>
 #include <netinet/tcp.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/network/routes/netlink.h"
 
 enum {

@@ -28,9 +28,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/scope.h"
 #include "proto/network/subnet_set.h"
+#include "server/base/bytes.h"
+#include "server/base/scope.h"
 
 #define WORKER_NETS_PATH "/run/cais"
 

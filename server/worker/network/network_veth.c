@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/public/sysctl.h"

@@ -10,7 +10,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/system/clock.h"
 #include "server/system/program.h"
 #include "server/worker/network/routes/netlink.h"

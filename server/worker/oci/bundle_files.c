@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/worker/files/secret_mounts.h"
 #include "server/worker/images/overlay.h"
 #include "server/worker/oci/pause_process.h"

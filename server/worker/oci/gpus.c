@@ -8,10 +8,10 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/yaml_json.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/oci/oci_config.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"

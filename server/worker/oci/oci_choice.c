@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/eventfd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/log.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/oci/oci_probe.h"

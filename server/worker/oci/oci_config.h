@@ -13,8 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/scope.h"
 
 enum {
     OCI_PROCESSES_MAX = 2048, /* Includes threads. Privileged containers have no limit. */

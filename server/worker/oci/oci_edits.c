@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/oci/oci_environment.h"
 
 static json_t *text_or(const json_t *from, const char *name, const char *otherwise)

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "storage/files/file.h"
 
 /* These match the "soft" and "hard" members. They cannot match inside a string, where the quote

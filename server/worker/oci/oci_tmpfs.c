@@ -1,8 +1,8 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/oci/oci_config.h"
 
 /* Groups of mutually exclusive options. In addition, "noX" excludes "X". */

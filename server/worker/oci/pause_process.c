@@ -13,9 +13,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/system/program.h"
 #include "storage/files/file.h"
 

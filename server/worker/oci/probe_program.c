@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <stdint.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "storage/files/file.h"
 
 enum {

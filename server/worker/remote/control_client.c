@@ -14,8 +14,8 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/net/local.h"
 #include "server/worker/oci/bundle.h"
 #include "server/worker/runtime/task_dir.h"

@@ -8,10 +8,10 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/scope.h"
 #include "proto/codec/unpacking.h"
 #include "proto/task/copy_command.h"
+#include "server/base/mem.h"
+#include "server/base/scope.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/remote/control_client.h"
 #include "server/worker/remote/copy_files.h"

@@ -8,8 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/local.h"
 #include "server/worker/remote/exec_process_internal.h"
 

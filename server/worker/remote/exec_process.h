@@ -15,7 +15,7 @@
  */
 #pragma once
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 /* Longer than any real session name. */
 enum { EXEC_SESSION_MAX_CHARS = 64 };

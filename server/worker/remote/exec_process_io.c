@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/remote/exec_process_internal.h"
 #include "server/worker/remote/terminal.h"
 #include "server/worker/runtime/task_dir.h"

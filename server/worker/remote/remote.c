@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/list.h"
-#include "base/mem.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 #include "server/worker/session/watch_client.h"
 
 enum {

@@ -1,8 +1,8 @@
 /* Handles `check` requests by testing the host in the loop's thread pool. */
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/machine_checks/inspect.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/balancer.h"

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/grpc/frame.h"
 #include "server/net/local.h"
 #include "server/worker/remote/exec_process.h"

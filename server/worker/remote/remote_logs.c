@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/clock.h"
 #include "server/worker/logs/log_files.h"
 #include "server/worker/logs/log_marks.h"

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/grpc/frame.h"
 
 struct remote_session {

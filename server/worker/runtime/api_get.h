@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/net/response_parser.h"
 
 struct api_get;

@@ -16,7 +16,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 enum {
     CGROUP_DIRS_MAX = 2,       /* Version 1 has one directory for each controller. */

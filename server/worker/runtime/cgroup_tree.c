@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/runtime/cgroup.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"

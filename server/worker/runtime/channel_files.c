@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/files/secret_mounts.h"
 #include "storage/files/file.h"
 

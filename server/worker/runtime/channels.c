@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/system/log.h"
 #include "server/worker/runtime/channel_files.h"
 #include "server/worker/runtime/task_dir.h"

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/scope.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/scope.h"
 #include "server/system/log.h"
 #include "server/worker/images/image_store.h"
 #include "server/worker/logs/ended_logs.h"

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/files/directory.h"
 
 int names_read(const char *path, struct names *out)

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 /* All zeroes is an empty list. */
 struct names {

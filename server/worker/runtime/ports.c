@@ -10,9 +10,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/tcp_listeners.h"
 #include "server/worker/network/routes/netlink.h"
 #include "storage/files/file.h"

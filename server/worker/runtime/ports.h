@@ -8,9 +8,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "base/rng.h"
-#include "base/scope.h"
 #include "proto/limits/ports.h"
+#include "server/base/rng.h"
+#include "server/base/scope.h"
 
 enum port_outcome {
     PORT_NONE_FREE = 1,

@@ -3,8 +3,8 @@
 #include <stdbool.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/images/image_store.h"
 #include "server/worker/runtime/supervised.h"

@@ -7,7 +7,7 @@
 
 #include <uv.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 
 struct pull_status;
 

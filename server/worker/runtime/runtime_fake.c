@@ -4,7 +4,7 @@
  */
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/runtime/runtime.h"
 #include "server/worker/session/report.h"

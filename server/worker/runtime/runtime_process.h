@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "base/list.h"
+#include "server/base/list.h"
 #include "server/worker/runtime/cgroup.h"
 #include "server/worker/runtime/runtime.h"
 #include "server/worker/runtime/supervised.h"

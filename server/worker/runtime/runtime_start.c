@@ -4,13 +4,13 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
 #include "proto/limits/rpc.h"
 #include "proto/task/task_network.h"
 #include "proto/task/task_override.h"
 #include "proto/task/task_requires.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/files/secret_mounts.h"

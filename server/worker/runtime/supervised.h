@@ -14,9 +14,9 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "base/list.h"
 #include "proto/limits/ecs.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/list.h"
 #include "server/worker/runtime/ports.h"
 
 enum supervised_time {

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 

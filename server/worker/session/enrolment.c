@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"
 #include "server/net/tls/pem.h"

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum {
     TIMEOUT_MS = 15000, /* A manager responds after 10 s at the latest. */

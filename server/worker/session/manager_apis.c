@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/log.h"
 #include "server/worker/network/network.h"
 

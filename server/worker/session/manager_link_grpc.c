@@ -11,12 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
 #include "proto/lease.pb-c.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/address.h"
 #include "server/net/grpc/grpc_client.h"
 #include "server/system/clock.h"

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 
 enum { MANAGER_LIST_MAX = 16 };
 

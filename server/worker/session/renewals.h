@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/lease.pb-c.h"
+#include "server/base/scope.h"
 #include "server/worker/runtime/runtime.h"
 
 struct renewals;

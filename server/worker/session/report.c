@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 
 struct queued {
     struct list link;

@@ -3,9 +3,9 @@
  */
 #pragma once
 
-#include "base/list.h"
 #include "proto/command.pb-c.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/list.h"
 
 #define SUPERVISOR_KILLED_REASON "The task's supervisor was killed"
 

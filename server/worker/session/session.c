@@ -5,11 +5,11 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
 #include "proto/limits/consensus.h"
 #include "proto/limits/rpc.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 #include "server/system/log.h"
 #include "server/worker/session/lookout.h"
 #include "server/worker/session/manager_list.h"

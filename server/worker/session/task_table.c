@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/bytes.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/worker/session/report.h"
 
 enum { NO_PULL = 0 };

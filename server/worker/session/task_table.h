@@ -22,8 +22,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/scope.h"
 
 struct agent;
 struct agent_task;

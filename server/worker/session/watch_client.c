@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 struct watch_client {
     struct watch_client_config config;

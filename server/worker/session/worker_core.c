@@ -4,16 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/level/version.h"
 #include "proto/task/interruption.h"
 #include "proto/task/quantity.h"
 #include "proto/task/task_requires.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
+#include "server/base/text.h"
 #include "server/system/log.h"
 #include "server/worker/session/renewals.h"
 #include "server/worker/session/report.h"

@@ -15,15 +15,15 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/bytes.h"
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/rng.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/bytes.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
+#include "server/base/text.h"
 #include "server/encryption/encryption.h"
 #include "storage/env/env_rewrite.h"
 

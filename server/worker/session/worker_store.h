@@ -10,9 +10,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/list.h"
-#include "base/scope.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/list.h"
+#include "server/base/scope.h"
 
 struct store;
 

@@ -5,9 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "storage/files/file.h"
 
 enum { DIR_MODE = 0755, FILE_MODE = 0644, FILE_BYTES_MAX = 1 << 16 };

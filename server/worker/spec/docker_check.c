@@ -2,10 +2,10 @@
 
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/task/docker_labels.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum {
     NS_PER_MS = 1000000,

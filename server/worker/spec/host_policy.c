@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/task/attributes.h"
 #include "proto/task/capability.h"
+#include "server/base/mem.h"
 
 static const struct {
     const char *noun;

@@ -20,8 +20,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/bytes.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/bytes.h"
 
 enum {
     SECRET_MAX_BYTES = 64 << 10, /* As in AWS Secrets Manager. */

@@ -8,9 +8,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/efs/efs_volume.h"
@@ -20,6 +17,9 @@
 #include "proto/task/docker_labels.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_requires.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/network/connect/connect_config.h"
 #include "server/worker/spec/secrets.h"

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
 #include "proto/logs/firelens.h"
 #include "proto/logs/log_events.h"
 #include "proto/logs/log_options.h"
@@ -12,6 +11,7 @@
 #include "proto/task/exit_codes.h"
 #include "proto/task/health_command.h"
 #include "proto/task/task_definition.h"
+#include "server/base/mem.h"
 
 enum { RESTART_S = 300 }; /* ECS's default restartAttemptPeriod. */
 

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/logs/firelens.h"
 #include "proto/task/task_network.h"
+#include "server/base/mem.h"
 
 static int index_of(const Supervise__Spec *spec, const char *name)
 {

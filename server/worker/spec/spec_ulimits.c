@@ -2,7 +2,7 @@
 
 #include <sys/resource.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 static const int resources[] = {
     [ECS__ULIMIT_NAME__VALUE__core] = RLIMIT_CORE,

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/firelens/forwarder.h"
 #include "server/worker/firelens/router.h"

@@ -4,13 +4,13 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/ask.pb-c.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/task/attach.h"
 #include "proto/task/docker_labels.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/net/local.h"
 #include "server/worker/supervisor/container.h"
 #include "server/worker/supervisor/stop_signal.h"

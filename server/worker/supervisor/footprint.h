@@ -12,7 +12,7 @@
 #include <poll.h>
 #include <stddef.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 struct footprint;
 

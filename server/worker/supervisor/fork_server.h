@@ -13,7 +13,7 @@
  */
 #pragma once
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 struct fork_server;
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/supervisor/checks/check_group.h"
 #include "storage/files/file.h"

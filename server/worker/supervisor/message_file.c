@@ -7,10 +7,10 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/files/file.h"
 
 enum {

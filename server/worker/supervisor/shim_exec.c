@@ -12,8 +12,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/system/descriptors.h"
 #include "server/worker/oci/bundle.h"
 #include "server/worker/oci/oci.h"

@@ -6,12 +6,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/task/docker_labels.h"
 #include "proto/task/task_network.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 #include "server/worker/firelens/router.h"
 #include "server/worker/network/connect/connect_proxy.h"

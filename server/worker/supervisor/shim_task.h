@@ -12,9 +12,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "base/scope.h"
 #include "proto/limits/ecs.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/scope.h"
 
 struct shim_task;
 

@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
-#include "base/err.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
 #include "server/worker/network/network_subnet.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"

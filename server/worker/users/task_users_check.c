@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/users/id_range.h"
 #include "server/worker/users/task_users.h"

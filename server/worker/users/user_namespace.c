@@ -14,8 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
 #include "server/worker/users/id_range.h"
 #include "storage/files/file.h"
 

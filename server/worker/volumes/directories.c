@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/volumes/file_systems.h"
 #include "server/worker/volumes/pool_volume.h"

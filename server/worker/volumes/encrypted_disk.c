@@ -8,8 +8,8 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/random_bytes.h"
 #include "server/worker/volumes/disk_image.h"
 #include "server/worker/volumes/fscrypt.h"

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/task/lab_encryption.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum {
     TIMEOUT_S = 30,

@@ -16,9 +16,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/users/id_range.h"
 #include "server/worker/users/user_namespace.h"
 #include "server/worker/volumes/encrypted_disk.h"

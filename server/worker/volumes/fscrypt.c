@@ -5,8 +5,8 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/files/file.h"
 
 static int add_key(int dir, const uint8_t *raw, uint8_t out_identifier[FSCRYPT_KEY_IDENTIFIER_SIZE])

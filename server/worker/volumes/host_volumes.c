@@ -9,7 +9,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "storage/files/file.h"
 
 bool host_volumes_contain(const Supervise__Spec *spec, const char *name)

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/program.h"
 #include "server/system/program_path.h"
 #include "server/worker/runtime/tree.h"

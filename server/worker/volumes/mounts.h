@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/worker/volumes/locations.h"
 
 struct mounts;

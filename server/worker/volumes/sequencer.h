@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/worker/runtime/runtime.h"
 
 struct sequencer;

@@ -6,8 +6,8 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/program.h"
 #include "server/system/program_path.h"
 #include "server/worker/volumes/fscrypt.h"

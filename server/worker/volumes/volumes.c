@@ -11,12 +11,12 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/volume.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/program.h"
 #include "server/worker/files/secret_mounts.h"
 #include "server/worker/images/image_view.h"

@@ -5,7 +5,7 @@
 #include <amqp.h>
 #include <amqp_tcp_socket.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/net/address.h"
 #include "tests/bench/queue/broker.h"
 

@@ -19,8 +19,8 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/address.h"
 #include "tests/bench/queue/broker.h"
 #include "tests/bench/size.h"

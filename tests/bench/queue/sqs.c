@@ -10,8 +10,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/net/address.h"
 #include "tests/bench/queue/broker.h"
 

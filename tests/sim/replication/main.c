@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "tests/sim/replication/model.h"
 
 enum {

@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "server/services/rds/api/election.h"
 
 enum {

@@ -1,8 +1,8 @@
 /* IAM requirements of alarm operations: the alarms that the request names, or all alarms. */
-#include "base/err.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/api.h"
+#include "server/base/err.h"
 
 static int need_alarm(struct access *access, const char *name)
 {

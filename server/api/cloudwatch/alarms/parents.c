@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <openssl/sha.h>
 
-#include "base/rng.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/cascade.h"
 #include "server/api/cloudwatch/alarms/rule.h"
@@ -11,6 +10,7 @@
 #include "server/api/cloudwatch/api.h"
 #include "server/api/render.h"
 #include "server/api/state/tables_check_internal.h"
+#include "server/base/rng.h"
 
 enum { DIGEST_BYTES = 16 }; /* Two names do not fit into a key, so the child's name is hashed. */
 

@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/names.h"
@@ -11,6 +10,7 @@
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/base/text.h"
 
 enum { PAGE = 50, EVENTS_PAGE = 50 }; /* Default page sizes. */
 

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
 #include "proto/limits/cloudwatch.h"
 #include "proto/limits/ecs.h"
+#include "server/base/mem.h"
 
 /* A rule is stored in postfix order, as steps for a stack machine. */
 enum op { OP_TRUE, OP_FALSE, OP_STATE, OP_NOT, OP_AND, OP_OR };

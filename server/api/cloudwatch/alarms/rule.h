@@ -12,8 +12,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/scope.h"
 #include "proto/state.pb-c.h"
+#include "server/base/scope.h"
 
 struct alarm_rule;
 

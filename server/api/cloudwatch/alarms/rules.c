@@ -4,7 +4,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/text.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/alarms/cascade.h"
 #include "server/api/cloudwatch/alarms/names.h"
@@ -12,6 +11,7 @@
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/render.h"
+#include "server/base/text.h"
 
 /* A composite alarm and the result of evaluating it. */
 struct composite {

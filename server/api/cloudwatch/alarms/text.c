@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/date.h"
-#include "base/mem.h"
 #include "proto/codec/json.h"
 #include "server/api/cloudwatch/alarms/names.h"
+#include "server/base/date.h"
+#include "server/base/mem.h"
 
 enum {
     SECOND_MS = 1000,

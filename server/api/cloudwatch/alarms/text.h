@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "server/api/cloudwatch/alarms/plan.h"
+#include "server/base/bytes.h"
 
 /* Append StateReason or StateReasonData for an evaluation of `points` (newest first) at this
  * time. */

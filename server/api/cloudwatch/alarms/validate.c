@@ -4,7 +4,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/plan.h"
@@ -12,6 +11,7 @@
 #include "server/api/cloudwatch/api.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/query.h"
+#include "server/base/text.h"
 
 enum { /* As in CloudWatch. */
        DESCRIPTION_CHARS = 1024,

@@ -1,9 +1,9 @@
 /* The table of dashboards, reads of it, and the permissions that operations need. */
-#include "base/text.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/dashboards/api.h"
 #include "server/api/kit/paging.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 
 #define DASHBOARD_ARN "arn:aws:cloudwatch::%s:dashboard/%s"
 

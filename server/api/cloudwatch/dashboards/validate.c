@@ -1,10 +1,10 @@
 /* Validates dashboard requests. The properties of widgets are left to the console. */
 #include <jansson.h>
 
-#include "base/text.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/dashboards/api.h"
 #include "server/api/kit/rules.h"
+#include "server/base/text.h"
 
 #define check_body(check, ...)                                                                     \
     check_refuse((check), COMMAND__ERROR_CODE__ERROR_INVALID_INPUT, "DashboardBody " __VA_ARGS__)

@@ -4,12 +4,12 @@
  */
 #pragma once
 
-#include "base/must.h"
 #include "proto/ec2.pb-c.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/kit/rules.h"
 #include "server/api/state/apply_internal.h"
+#include "server/base/must.h"
 
 /* One row per operation: its names, its rules (tags and client token are checked separately),
  * the kind of resource that it creates, and whether it may grow the state. */

@@ -3,11 +3,11 @@
 
 #include <jansson.h>
 
-#include "base/text.h"
 #include "server/api/access.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/render.h"
+#include "server/base/text.h"
 
 enum { POLICY_BYTES_MAX = 2048, IDS_MAX = 50 };
 

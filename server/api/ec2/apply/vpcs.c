@@ -1,8 +1,8 @@
 /* VPCs and subnets, with their CIDR blocks and attributes. */
-#include "base/endian.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/inventory/rules.h"
+#include "server/base/endian.h"
 
 /* The prefix lengths that AWS allows. */
 enum { IPV4_WIDEST = 16, IPV4_NARROWEST = 28, IPV6_WIDEST = 56, IPV6_NARROWEST = 64 };

@@ -1,11 +1,11 @@
 /* Describes VPC endpoints, the services that they can name, and the prefix list of S3. */
 #include "server/api/ec2/inventory/endpoints.h"
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/describe/describe.h"
 #include "server/api/ec2/describe/views.h"
+#include "server/base/text.h"
 
 enum { NAMES_MAX = 1000 };
 

@@ -1,12 +1,12 @@
 /* Launches, modifies and terminates instances. */
 #include <errno.h>
 
-#include "base/text.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/instances/instance.h"
 #include "server/api/ec2/inventory/tombstones.h"
 #include "server/api/state/quota.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/autoscaling/api/apply.h"
 
 /* ---- RunInstances */

@@ -1,10 +1,10 @@
 /* Validates requests on instances, and resolves the network that they name. */
-#include "base/text.h"
 #include "server/api/access.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/instances/instance.h"
 #include "server/api/ec2/instances/user_data.h"
 #include "server/api/ec2/launch_templates/launch.h"
+#include "server/base/text.h"
 
 enum { IDS_MAX = 200, TYPES_MAX = 100 };
 

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/network/worker_groups.h"
 #include "server/api/ecs/references.h"
 #include "server/api/ecs/service/service.h"
@@ -11,6 +10,7 @@
 #include "server/api/elbv2/nodes.h"
 #include "server/api/hooks.h"
 #include "server/api/kit/fields.h"
+#include "server/base/text.h"
 
 struct search {
     struct txn *txn;

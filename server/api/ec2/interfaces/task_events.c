@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/network/cidr.h"
 #include "proto/task/attributes.h"
 #include "proto/task/task_network.h"
@@ -11,6 +10,7 @@
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/base/text.h"
 
 /* ---- when a deployment starts */
 

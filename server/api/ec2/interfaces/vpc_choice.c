@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/render.h"
+#include "server/base/bytes.h"
 
 struct vpc_names vpc_names_of(const Ecs__NetworkConfiguration *network)
 {

@@ -7,9 +7,9 @@
  */
 #pragma once
 
-#include "base/scope.h"
 #include "proto/ecs.pb-c.h"
 #include "proto/network.pb-c.h"
+#include "server/base/scope.h"
 #include "storage/env/env.h"
 
 struct vpc_names {

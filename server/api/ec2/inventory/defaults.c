@@ -2,12 +2,12 @@
 
 #include <inttypes.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/inventory/endpoints.h"
 #include "server/api/ec2/inventory/records.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 #define TWELVE_DIGITS UINT64_C(0xffffffffffff)
 

@@ -1,6 +1,6 @@
 #include "server/api/ec2/inventory/endpoints.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 /* clang-format off */
 /* Cais's APIs, and those whose work is done over a worker's own connection. */

@@ -2,10 +2,10 @@
 
 #include <stdarg.h>
 
-#include "base/format.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/format.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 void inventory_fini(struct inventory *inventory)
 {

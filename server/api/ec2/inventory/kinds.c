@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 const struct kind_row kinds[KIND_COUNT] = {
     [KIND_NONE] = {.noun = "resource", .not_found = "InvalidID"},

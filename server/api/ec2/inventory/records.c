@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/outline.h"
 #include "server/api/ec2/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 /* Field numbers in vpc.Resource. */
 enum { FIELD_ID = 1, FIELD_GROUP_ID = 20, FIELD_RULE = 72, FIELD_EGRESS = 73 };

@@ -7,8 +7,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "server/api/ec2/inventory/inventory.h"
+#include "server/base/bytes.h"
 
 /* Everything here is in the inventory's arena. */
 struct resource_record {

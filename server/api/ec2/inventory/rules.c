@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "base/must.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/records.h"
+#include "server/base/must.h"
 
 static const struct {
     const char *name;

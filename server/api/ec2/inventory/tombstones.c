@@ -1,6 +1,6 @@
 #include "server/api/ec2/inventory/tombstones.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 #define PREFIX "deleted-"
 

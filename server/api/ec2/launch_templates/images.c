@@ -1,8 +1,8 @@
 /* DescribeImages. Cais boots no machines, but stacks search for an image to put in a launch
  * template, so there is a placeholder for each family of Amazon Linux, and for any requested id. */
-#include "base/text.h"
 #include "server/api/ec2/describe/describe.h"
 #include "server/api/ec2/launch_templates/launch.h"
+#include "server/base/text.h"
 
 #define ECS_OWNER   "591542846629"
 #define LINUX_OWNER "137112412989"

@@ -1,8 +1,8 @@
 /* Imported public keys. Cais stores them, and installs them nowhere. */
-#include "base/text.h"
-#include "base/utf8.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/launch_templates/launch.h"
+#include "server/base/text.h"
+#include "server/base/utf8.h"
 
 enum { PUBLIC_KEY_BYTES_MAX = 2048 };
 

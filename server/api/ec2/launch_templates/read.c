@@ -1,9 +1,9 @@
 /* Finds and describes launch templates and their versions. */
 #include <errno.h>
 
-#include "base/number.h"
 #include "server/api/ec2/launch_templates/launch.h"
 #include "server/api/kit/paging.h"
+#include "server/base/number.h"
 #include "storage/record.h"
 
 enum { VERSIONS_PAGE_MAX = 200 };

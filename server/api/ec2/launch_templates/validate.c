@@ -1,8 +1,8 @@
 /* Validates requests on launch templates. */
-#include "base/base64.h"
-#include "base/text.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/launch_templates/launch.h"
+#include "server/base/base64.h"
+#include "server/base/text.h"
 
 enum { USER_DATA_BYTES_MAX = 16384, NAME_CHARS_MIN = 3, NAME_CHARS_MAX = 128 };
 

@@ -3,8 +3,6 @@
 
 #include <errno.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/service_connect.h"
 #include "proto/task/task_network.h"
@@ -16,6 +14,8 @@
 #include "server/api/elbv2/names.h"
 #include "server/api/hooks.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/record.h"
 
 enum { LEVEL_NAT_ZONES = 4 };

@@ -3,10 +3,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/sorted.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_scope.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
 
 #define PUT_LAST(array, count, item)                                                               \
     ((array) = message_array_grow((array), (count), sizeof *(array)), (array)[count] = (item))

@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/sorted.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_merge.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
 #include "storage/record.h"
 
 enum { HISTORY_MIN = 10 * MAP_CHANGES_KEPT }; /* Up to twice as many changes are remembered. */

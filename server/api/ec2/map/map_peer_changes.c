@@ -1,8 +1,8 @@
 #include <stdlib.h>
 
-#include "base/err.h"
 #include "proto/codec/message.h"
 #include "server/api/ec2/map/map.h"
+#include "server/base/err.h"
 #include "storage/record.h"
 
 struct walk {

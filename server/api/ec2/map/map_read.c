@@ -1,8 +1,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
 #include "proto/network/map_merge.h"
@@ -10,6 +8,8 @@
 #include "proto/task/task_network.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/record.h"
 
 const struct record_table map_member_table = {.id = TABLE_NETWORK_MEMBER,

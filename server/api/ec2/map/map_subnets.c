@@ -1,7 +1,7 @@
 #include "server/api/ec2/map/map_subnets.h"
 
-#include "base/err.h"
 #include "proto/network/subnet_set.h"
+#include "server/base/err.h"
 #include "storage/record.h"
 
 static struct key key_of(uint32_t subnet)

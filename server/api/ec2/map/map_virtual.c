@@ -2,7 +2,6 @@
 
 #include <errno.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/network/virtual_address.h"
 #include "proto/task/container_names.h"
@@ -16,6 +15,7 @@
 #include "server/api/kit/tables_write.h"
 #include "server/api/render.h"
 #include "server/api/state/record_cache.h"
+#include "server/base/mem.h"
 
 static void virtual_free(Network__VirtualService *service)
 {

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_scope.h"
 #include "proto/network/worker_groups.h"
@@ -13,6 +12,7 @@
 #include "server/api/ec2/map/map_subnets.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/record_cache.h"
+#include "server/base/mem.h"
 
 enum { BATCH_MEMBERS = 128 };
 

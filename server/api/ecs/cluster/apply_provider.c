@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/task/provider.h"
@@ -17,6 +16,7 @@
 #include "server/api/kit/peek.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/mem.h"
 
 static int invalid(struct apply *a, const char *text)
 {

@@ -1,7 +1,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "proto/arn/arn.h"
 #include "proto/limits/api.h"
 #include "proto/task/provider.h"
@@ -10,6 +9,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
 
 /* Members that DescribeClusters returns only if they are in `include`. */
 struct included {

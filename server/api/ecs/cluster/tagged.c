@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 /* Point `out` at the tags in a message. In an unpacked record, a submessage that was never
  * specified is NULL. */

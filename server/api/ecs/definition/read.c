@@ -1,8 +1,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/err.h"
 #include "proto/arn/arn.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/api.h"
@@ -16,6 +14,8 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
 
 /* Any machine can run the definition, but Fargate supports only some sizes. */
 static void add_compatibilities(Ecs__TaskDefinition *definition)

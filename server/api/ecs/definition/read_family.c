@@ -1,8 +1,6 @@
 /* ECS ListTaskDefinitionFamilies. */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "proto/limits/names.h"
 #include "server/api/ecs/api.h"
@@ -10,6 +8,8 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
+#include "server/base/text.h"
 
 static const struct page_format by_family = {.max_len = LIMIT_NAME_CHARS,
                                              .visits_max = ECS_PAGE_VISITS};

@@ -1,7 +1,5 @@
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/api.h"
@@ -17,6 +15,8 @@
 #include "proto/task/task_definition.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum { EPHEMERAL_GIB_MIN = 21, EPHEMERAL_GIB_MAX = 200 };
 

@@ -5,8 +5,6 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
@@ -14,6 +12,8 @@
 #include "proto/task/host_access.h"
 #include "proto/task/volume.h"
 #include "server/api/ecs/checks.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 /* ---- volumes */
 

@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/task/health_command.h"
 #include "proto/task/task_network.h"
 #include "server/api/ecs/checks.h"
+#include "server/base/mem.h"
 
 enum { IGNORED_EXIT_CODES_MAX = 50 };
 

@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ecs/api.h"
@@ -21,6 +19,8 @@
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/policy.h"
 #include "server/api/volumes/waits.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 enum {
     EVENT_TASKS_MAX = 50, /* Maximum tasks listed in one event; the rest are only counted. */

@@ -5,8 +5,6 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/task/docker_labels.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
@@ -15,6 +13,8 @@
 #include "server/api/kit/tables_write.h"
 #include "server/api/render.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum { LEVEL_IMAGES = 2, LEVEL_INHERITED_IMAGES = 4 };
 

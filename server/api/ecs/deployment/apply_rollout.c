@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ecs/deployment/alarms.h"
 #include "server/api/ecs/deployment/apply.h"
@@ -18,6 +17,7 @@
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/mem.h"
 
 static int load_primary(struct apply *a, const State__Service *service, struct loaded **out)
 {

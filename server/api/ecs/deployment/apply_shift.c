@@ -9,13 +9,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/deployment/shift_rules.h"
 #include "server/api/ecs/deployment/shift_source.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/elbv2/listener/forward_share.h"
+#include "server/base/mem.h"
 
 #define MINUTE_MS           UINT64_C(60000)
 #define BLOCKED_RETRY_MS    UINT64_C(10000) /* Delay before a blocked step is retried. */

@@ -9,9 +9,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/base/mem.h"
 
 enum {
     FAILURES_TO_AVOID = 3, /* Number of failures after which a worker is avoided. */

@@ -2,7 +2,6 @@
  * tracks its progress. */
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/connect/connect.h"
@@ -11,6 +10,7 @@
 #include "server/api/hooks.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/mem.h"
 
 /* ---- service deployments */
 

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
@@ -11,6 +10,7 @@
 #include "proto/task/task_network.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/state/zones.h"
+#include "server/base/text.h"
 
 /* ECS's defaults for an Express service. */
 #define DEFAULT_CPU         "256"

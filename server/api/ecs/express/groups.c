@@ -1,9 +1,9 @@
 #include "server/api/ecs/express/groups.h"
 
-#include "base/text.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/base/text.h"
 
 #define BALANCER_GROUP "%s-lb"
 

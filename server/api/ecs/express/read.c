@@ -1,7 +1,6 @@
 /* Renders Express services. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/task/empty_lists.h"
@@ -10,6 +9,7 @@
 #include "server/api/ecs/express/desired.h"
 #include "server/api/ecs/express/groups.h"
 #include "server/api/ecs/tables.h"
+#include "server/base/text.h"
 
 /* ---- a revision */
 

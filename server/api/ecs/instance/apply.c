@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
@@ -12,6 +11,7 @@
 #include "server/api/ecs/task/lost.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/hooks.h"
+#include "server/base/text.h"
 
 #define DRAINING STATE__WORKER_STATUS__WORKER_DRAINING
 #define INACTIVE STATE__WORKER_STATUS__WORKER_INACTIVE

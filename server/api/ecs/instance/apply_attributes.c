@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "proto/network/worker_groups.h"
@@ -10,6 +9,7 @@
 #include "server/api/ec2/lookup.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/apply_shared.h"
+#include "server/base/mem.h"
 
 static int find_target(struct apply *a, uint64_t cluster_seq, const char *target,
                        struct loaded **out)

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/limits/names.h"
 #include "proto/limits/rpc.h"
@@ -15,6 +14,7 @@
 #include "server/api/ecs/task/lost.h"
 #include "server/api/hooks.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/mem.h"
 
 static int invalid(struct apply *a, const char *text)
 {

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
 #include "proto/arn/arn.h"
 #include "proto/limits/api.h"
 #include "proto/task/attributes.h"
@@ -11,6 +10,7 @@
 #include "server/api/ecs/render_shared.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/base/endian.h"
 
 /* Takes ownership of `target`, an ARN. */
 static Ecs__Attribute *attribute_new(const char *name, const char *value, char *target)

@@ -1,10 +1,10 @@
 /* Validates requests for container instances and their attributes. */
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/attributes.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
+#include "server/base/text.h"
 
 static void check_filter(struct check *check, const char *filter)
 {

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/mem.h"
 #include "server/api/ec2/map/map_names.h"
 #include "server/api/ec2/map/map_virtual.h"
 #include "server/api/ecs/purge.h"
@@ -10,6 +9,7 @@
 #include "server/api/ecs/task/tied.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/mem.h"
 
 enum {
     EVENT_BYTES_MAX = 8192,

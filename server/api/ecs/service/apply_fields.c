@@ -2,11 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/cleared_fields.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 #define OVERLAY_POINTER(member)                                                                    \
     do {                                                                                           \

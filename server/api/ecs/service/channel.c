@@ -1,13 +1,13 @@
 #include "server/api/ecs/service/channel.h"
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/ec2/map/map_virtual.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/tied.h"
 #include "server/api/kit/table.h"
 #include "server/api/state/record_cache.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 /* ---- changing */
 

@@ -1,9 +1,9 @@
 /* Checks that services and target groups refer to each other, and that load balancer nodes can find
  * each target, which they look up through its service. */
-#include "base/err.h"
 #include "server/api/ecs/api.h"
 #include "server/api/elbv2/tables.h"
 #include "server/api/state/tables_check_internal.h"
+#include "server/base/err.h"
 
 struct groups_check {
     struct tables_check *c;

@@ -1,6 +1,6 @@
 #include "server/api/ecs/service/cleared_fields.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 void cleared_fields_mark(Ecs__UpdateServiceRequest *request)
 {

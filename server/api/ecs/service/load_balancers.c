@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_network.h"
@@ -14,6 +13,7 @@
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/listener/forward_share.h"
 #include "server/api/elbv2/targets.h"
+#include "server/base/mem.h"
 
 enum { LEVEL_LOAD_BALANCERS = 2 };
 

@@ -1,11 +1,11 @@
 /* Validates the load balancers of services and task sets. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "server/api/ecs/checks.h"
 #include "server/api/elbv2/names.h"
+#include "server/base/text.h"
 
 /* Require the ARN of a listener rule, or of a network load balancer's listener, which has no
  * separate rules. */

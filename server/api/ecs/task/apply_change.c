@@ -11,8 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/task/quantity.h"
 #include "proto/task/target_health.h"
 #include "server/api/ec2/map/map_names.h"
@@ -22,6 +20,8 @@
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 struct task_batch {
     struct task_reader reader;

@@ -8,9 +8,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/task/channel.h"
@@ -24,6 +21,9 @@
 #include "server/api/ecs/task/restarts.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum {
     LEVEL_EARLY_ADDRESS = 3, /* A PENDING task's address is stored. */

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
@@ -14,6 +13,7 @@
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/service/ebs.h"
 #include "server/api/ecs/task/apply.h"
+#include "server/base/mem.h"
 
 enum { LEVEL_SECRET_FILES = 3, LEVEL_SECRET_FILES_NEED_PATH = 4 };
 

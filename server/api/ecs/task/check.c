@@ -1,7 +1,7 @@
 /* The part of tables_check() for tasks: their indexes and the counts derived from them. */
-#include "base/err.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/state/tables_check_internal.h"
+#include "server/base/err.h"
 
 static void add_to(struct sum *sum, const State__Task *task, const State__TaskStatus *status)
 {

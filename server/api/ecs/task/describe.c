@@ -4,7 +4,6 @@
  */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/task/docker_labels.h"
 #include "proto/task/provider.h"
@@ -13,6 +12,7 @@
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/render.h"
+#include "server/base/text.h"
 
 /* The records that one task description is built from. */
 struct sources {

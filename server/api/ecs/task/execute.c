@@ -3,14 +3,14 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
 #include "server/api/sts/session.h"
+#include "server/base/hex.h"
+#include "server/base/text.h"
 
 #define INVALID COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER
 

@@ -2,12 +2,12 @@
 
 #include <errno.h>
 
-#include "base/text.h"
 #include "proto/task/docker_labels.h"
 #include "proto/task/interruption.h"
 #include "proto/task/restart_rule.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/tables.h"
+#include "server/base/text.h"
 
 enum { LEVEL_RESTART_RULES = 4 };
 

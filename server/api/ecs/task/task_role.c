@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/iam/names.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/policy/policy.h"
 
 #define TASKS_PRINCIPAL "ecs-tasks.amazonaws.com"

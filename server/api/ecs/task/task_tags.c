@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 static bool has_key(const struct task_tags *tags, const char *key)
 {

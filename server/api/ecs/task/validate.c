@@ -1,10 +1,10 @@
 
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
+#include "server/base/text.h"
 
 static const struct field_rule container_override_rules[] = {
     {"name", .required = true, .name = "Container override name"},

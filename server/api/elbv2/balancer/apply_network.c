@@ -2,11 +2,11 @@
  * subnets and never changes. */
 #include <string.h>
 
-#include "base/text.h"
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/elbv2/apply.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/base/text.h"
 
 #define refuse_configuration(a, ...)                                                               \
     apply_refuse((a), COMMAND__ERROR_CODE__ERROR_INVALID_CONFIGURATION, __VA_ARGS__)

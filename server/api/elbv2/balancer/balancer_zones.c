@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/task/task_network.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 
 enum { ZONES_LISTED_MAX = 5 };
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
 #include "server/api/elbv2/targets.h"
+#include "server/base/mem.h"
 
 enum {
     PATH_CHARS = 1024,

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
 #include "server/api/elbv2/quotas.h"
+#include "server/base/mem.h"
 
 enum {
     VALUE_CHARS = 128,

@@ -2,9 +2,9 @@
 
 #include <jansson.h>
 
-#include "base/text.h"
 #include "server/api/iam/changes/apply.h"
 #include "server/api/iam/names.h"
+#include "server/base/text.h"
 
 #define refuse(a, ...) apply_refuse(a, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, __VA_ARGS__)
 

@@ -1,9 +1,9 @@
 /* ChangeOidcProvider: applies the changes to OpenID Connect providers. */
 #include "server/api/iam/changes/apply.h"
-#include "base/text.h"
 #include "server/api/iam/oidc/api.h"
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
+#include "server/base/text.h"
 
 static int create(struct apply *a, const Iam__CreateOpenIdConnectProviderRequest *request)
 {

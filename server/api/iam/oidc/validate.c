@@ -1,11 +1,11 @@
 /* Validates the requests about OpenID Connect providers. */
 #include <ctype.h>
 
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "server/api/iam/oidc/api.h"
 #include "server/api/iam/quotas.h"
 #include "server/api/kit/rules.h"
+#include "server/base/text.h"
 
 enum { THUMBPRINTS_MAX = 5, THUMBPRINT_CHARS = 40 };
 

@@ -1,11 +1,11 @@
 /* Finds and describes instance profiles. */
 #include "server/api/iam/read.h"
 
-#include "base/text.h"
 #include "server/api/iam/describe.h"
 #include "server/api/iam/profiles/profiles.h"
 #include "server/api/iam/request.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 
 #define EC2_PRINCIPAL "ec2.amazonaws.com"
 #define PROFILE_ARN   "arn:aws:iam::%s:instance-profile%s%s"

@@ -1,7 +1,6 @@
 /* AddAddress and RemoveAddress. */
 #include <errno.h>
 
-#include "base/text.h"
 #include "proto/balancing/node_addresses.h"
 #include "proto/limits/addresses.h"
 #include "proto/network/cidr.h"
@@ -10,6 +9,7 @@
 #include "server/api/elbv2/nodes.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/addresses/api.h"
+#include "server/base/text.h"
 
 #define refuse(a, code, ...) apply_refuse((a), COMMAND__ERROR_CODE__ERROR_##code, __VA_ARGS__)
 

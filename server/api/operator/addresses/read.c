@@ -1,9 +1,9 @@
 /* ListAddresses: joins the table with what the nodes have recently reported to any manager. */
 #include <errno.h>
 
-#include "base/text.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/operator/addresses/api.h"
+#include "server/base/text.h"
 
 /* Return the node's newest report about the address, or NULL. After an election, two managers may
  * have one. */

@@ -3,9 +3,9 @@
  */
 #pragma once
 
-#include "base/scope.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/kit/table.h"
+#include "server/base/scope.h"
 
 enum { PRICES_MAX = 200 };
 

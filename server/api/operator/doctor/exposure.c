@@ -1,11 +1,11 @@
 #include "server/api/operator/doctor/exposure.h"
 
-#include "base/text.h"
 #include "server/api/elbv2/node_ports.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/quotas.h"
 #include "server/api/hooks.h"
 #include "server/api/iam/tables.h"
+#include "server/base/text.h"
 #include "server/policy/shared_issuers.h"
 
 /* ---- roles */

@@ -1,11 +1,11 @@
 #include "server/api/operator/doctor/nat_gateways.h"
 
-#include "base/text.h"
 #include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/ec2/map/layout.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/hooks.h"
 #include "server/api/operator/doctor/api.h"
+#include "server/base/text.h"
 
 struct gateway_search {
     struct txn *txn;

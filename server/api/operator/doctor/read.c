@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "base/text.h"
 #include "server/api/acm/names.h"
 #include "server/api/acm/tables.h"
 #include "server/api/acm/uses.h"
@@ -18,6 +17,7 @@
 #include "server/api/operator/doctor/upgrade.h"
 #include "server/api/operator/services/condition.h"
 #include "server/api/state/zones.h"
+#include "server/base/text.h"
 
 enum { HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS, EXPIRY_WARNING_DAYS = 21 };
 

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/balancing/ssl_policies.h"
 #include "proto/logs/log_options.h"
 #include "proto/task/secret_file.h"
@@ -13,6 +12,7 @@
 #include "server/api/iam/unsupported.h"
 #include "server/api/operator/doctor/api.h"
 #include "server/api/volumes/policy.h"
+#include "server/base/text.h"
 
 void upgrade_report(const struct upgrade_search *search, char *subject)
 {

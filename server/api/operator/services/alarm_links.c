@@ -1,9 +1,9 @@
 #include "server/api/operator/services/alarm_links.h"
 
-#include "base/text.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/elbv2/tables.h"
+#include "server/base/text.h"
 
 struct linked_alarm {
     State__Alarm *record;

@@ -1,5 +1,4 @@
 /* ListServiceConditions: a page of services, each with its condition, addresses and alarms. */
-#include "base/text.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/elbv2/tables.h"
 #include "server/api/operator/console/summaries.h"
@@ -7,6 +6,7 @@
 #include "server/api/operator/services/condition.h"
 #include "server/api/operator/services/event_reasons.h"
 #include "server/api/operator/services/service_addresses.h"
+#include "server/base/text.h"
 
 enum { NAMES_MAX = 1000, PAGE_SERVICES = 200 };
 

@@ -1,10 +1,10 @@
 /* UpdateSettings, and the reports of managers. */
-#include "base/text.h"
 #include "proto/limits/consensus.h"
 #include "proto/limits/settings.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/state/apply_internal.h"
+#include "server/base/text.h"
 
 const struct operation report_settings_operation = {
     .name = "ReportSettings",

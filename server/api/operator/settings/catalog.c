@@ -1,7 +1,7 @@
 #include "server/api/operator/settings/catalog.h"
 
-#include "base/text.h"
 #include "proto/limits/settings.h"
+#include "server/base/text.h"
 
 #define PART      .is_part = true
 #define PART_FILE .is_part = true, .is_path = true

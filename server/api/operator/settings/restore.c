@@ -1,11 +1,11 @@
 #include "server/api/operator/settings/restore.h"
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/settings/catalog.h"
 #include "server/api/operator/settings/stored.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 static bool is_dropped(const struct setting *row, const struct restore_options *options)
 {

@@ -1,8 +1,8 @@
 #include "server/api/operator/settings/stored.h"
 
-#include "base/text.h"
 #include "server/api/operator/settings/catalog.h"
 #include "server/api/render.h"
+#include "server/base/text.h"
 
 const struct record_table stored_settings_table = {TABLE_CLUSTER_SETTINGS,
                                                    .type = &operator__stored_settings__descriptor};

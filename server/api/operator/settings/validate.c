@@ -1,8 +1,8 @@
 /* The form of UpdateSettings. */
-#include "base/text.h"
 #include "proto/limits/settings.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/operator/settings/catalog.h"
+#include "server/base/text.h"
 
 /* Returns NULL if the name is unknown. */
 static const struct setting *check_setting_name(struct check *check, const char *name,

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "base/number.h"
+#include "server/base/number.h"
 #include "server/cli/compose/notes.h"
 #include "server/cli/reply.h"
 

@@ -10,11 +10,11 @@
 #include <sched.h>
 #include <signal.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/task/copy_command.h"
 #include "proto/task/short_id.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/cli/compose/commands/command.h"
 #include "server/cli/compose/deploy/stand_in.h"
 #include "server/cli/compose/deploy/tasks.h"

@@ -1,5 +1,5 @@
 /* `cais compose build` and `pull`: get the images that the next `up` deploys. */
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/commands/command.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/pins.h"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/compose/commands/command.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/sidecars.h"

@@ -1,6 +1,6 @@
 #include "server/cli/compose/commands/one_command.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/screen.h"
 
 /* As in Docker, a name without a value has this process's, or is omitted. */

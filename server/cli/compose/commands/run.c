@@ -7,8 +7,8 @@
  */
 #include <stdio.h>
 
-#include "base/text.h"
 #include "proto/task/attach.h"
+#include "server/base/text.h"
 #include "server/cli/compose/commands/one_command.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"

@@ -1,6 +1,6 @@
 /* Load balancers, target groups, and the listeners of published ports. */
-#include "base/text.h"
 #include "proto/task/task_network.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/reply.h"
 

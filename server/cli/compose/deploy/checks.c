@@ -1,11 +1,11 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
-#include "base/text.h"
 #include "proto/balancing/node_addresses.h"
 #include "proto/efs/efs_volume.h"
 #include "proto/task/task_network.h"
 #include "proto/task/volume.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/copies.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/links.h"

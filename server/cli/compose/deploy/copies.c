@@ -4,12 +4,12 @@
 #include <fts.h>
 #include <sys/mman.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/limits/secrets.h"
 #include "proto/sigv4/canonical.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/compose/deploy/store.h"

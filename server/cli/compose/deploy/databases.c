@@ -5,9 +5,9 @@
  * volume, and only when the instance is available is the service deleted and its name changed. So
  * clients never reach both, and each step can be repeated.
  */
-#include "base/text.h"
 #include "proto/task/channel.h"
 #include "proto/task/database_tags.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/compose/deploy/sidecars.h"

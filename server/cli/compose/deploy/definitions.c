@@ -2,9 +2,9 @@
 
 #include <sys/param.h>
 
-#include "base/hex.h"
-#include "base/text.h"
 #include "proto/task/docker_labels.h"
+#include "server/base/hex.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/copies.h"
 #include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/deploy/sidecars.h"

@@ -1,6 +1,6 @@
 #include <unistd.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/deploy/resources.h"

@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <sys/mman.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/store.h"
 #include "server/cli/compose/read/scalars.h"

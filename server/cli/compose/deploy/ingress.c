@@ -1,5 +1,5 @@
 /* Rules and certificates of the load balancer that all projects share. */
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/reply.h"
 #include "server/system/clock.h"

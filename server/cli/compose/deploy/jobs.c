@@ -1,6 +1,6 @@
 /* A job runs once for each revision of its definition, which is tagged when it has succeeded. */
-#include "base/text.h"
 #include "proto/task/short_id.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/system/clock.h"

@@ -3,8 +3,8 @@
  * first runs (proto/task/image_volumes.h), and a label of the definition remembers them.
  * Also reports any volume that an update takes from its path, or covers in part.
  */
-#include "base/text.h"
 #include "proto/task/image_volumes.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/compose/notes.h"

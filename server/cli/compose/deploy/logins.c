@@ -2,8 +2,8 @@
  * Gives workers the user's logins for registries. Each is a secret that is updated in place, so a
  * new password or token restarts nothing.
  */
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/read/docker_login.h"

@@ -1,6 +1,6 @@
 /* Security groups, and Cloud Map's namespace and names. */
-#include "base/text.h"
 #include "proto/task/task_network.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/links.h"
 #include "server/cli/compose/deploy/resources.h"
 

@@ -1,8 +1,8 @@
 #include "server/cli/compose/deploy/pins.h"
 
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/task/docker_labels.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/system/clock.h"

@@ -5,7 +5,7 @@
 #include <ctype.h>
 #include <sys/param.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/compose/plan/demand.h"

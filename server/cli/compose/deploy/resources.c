@@ -1,7 +1,7 @@
 #include "server/cli/compose/deploy/resources.h"
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 /* In the order of creation. Images and secrets belong to task definitions (definitions.h). */
 static const struct resource_type *const types[KIND_COUNT] = {

@@ -1,5 +1,5 @@
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/compose/deploy/sidecars.h"

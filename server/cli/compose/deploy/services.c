@@ -1,7 +1,7 @@
 /* Lists, creates, updates and deletes the project's ECS services. */
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/restart_rule.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"

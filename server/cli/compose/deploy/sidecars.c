@@ -1,6 +1,6 @@
 #include "server/cli/compose/deploy/sidecars.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"

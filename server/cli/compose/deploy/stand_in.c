@@ -1,8 +1,8 @@
 #include "server/cli/compose/deploy/stand_in.h"
 
-#include "base/text.h"
 #include "proto/task/docker_labels.h"
 #include "proto/task/volume.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/deploy/steps.h"

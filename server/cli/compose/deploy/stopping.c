@@ -1,8 +1,8 @@
 #include "server/cli/compose/deploy/stopping.h"
 
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/task/image_volumes.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/compose/deploy/tasks.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/compose/deploy/store.h"
 #include "server/cli/compose/read/scalars.h"
 #include "server/cli/reply.h"

@@ -1,7 +1,7 @@
 /* What `up` ends with: the addresses, and what would not survive the loss of a zone. */
-#include "base/text.h"
 #include "proto/balancing/node_addresses.h"
 #include "proto/task/image_volumes.h"
+#include "server/base/text.h"
 #include "server/cli/advice.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/compose/read/scalars.h"

@@ -1,7 +1,7 @@
 #include "server/cli/compose/deploy/tasks.h"
 
-#include "base/text.h"
 #include "proto/task/short_id.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 
 enum { DESCRIBED_MAX = 100 };

@@ -1,5 +1,5 @@
 /* The project's shared volumes. Workers create them, and only `down --volumes` removes them. */
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/system/clock.h"
 

@@ -2,11 +2,11 @@
 #include <ctype.h>
 #include <math.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/task/docker_labels.h"
 #include "proto/task/image_volumes.h"
 #include "proto/task/listen_variables.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
 

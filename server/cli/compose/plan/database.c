@@ -4,11 +4,11 @@
  */
 #include <ctype.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/limits/rds.h"
 #include "proto/rds.pb-c.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 
 #define LOWER_CHARS "abcdefghijklmnopqrstuvwxyz"

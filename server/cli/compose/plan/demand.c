@@ -1,7 +1,5 @@
 #include "server/cli/compose/plan/demand.h"
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
@@ -10,6 +8,8 @@
 #include "proto/task/host_access.h"
 #include "proto/task/task_definition.h"
 #include "proto/task/task_requires.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/plan.h"
 
 /* Return the key that asks for a namespace of the host. */

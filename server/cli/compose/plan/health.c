@@ -1,8 +1,8 @@
 /* The key healthcheck. */
 #include <math.h>
 
-#include "base/text.h"
 #include "proto/task/docker_labels.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
 

@@ -1,8 +1,8 @@
 /* A service's image. One that is built is a resource with the builder's `arguments`. */
 #include <unistd.h>
 
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 
 static void add_option(json_t *image, const char *option, const char *value)

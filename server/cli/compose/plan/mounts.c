@@ -7,8 +7,8 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "base/text.h"
 #include "proto/task/volume.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
 #include "storage/files/directory.h"

@@ -6,12 +6,12 @@
  */
 #include <ctype.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/container_names.h"
 #include "proto/task/host_access.h"
 #include "server/api/cloudmap/names.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 
 #define ANY_SUBNET  "subnet-00000000" /* An id from AWS stands for every zone's default subnet. */

@@ -7,7 +7,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "storage/files/file.h"
 
 enum { ENTRY_BYTES = 4096 }; /* What an entry takes on the worker, besides its content. */

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { PACK_INPUT_MIB = 32, PACK_OUTPUT_MIB = 1 };
 

@@ -1,12 +1,12 @@
 #include <ctype.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "server/api/operation.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 
 enum { LABEL_CHARS = 63 };

@@ -1,11 +1,11 @@
 /* Published ports: listeners of the project's load balancers, or ports of the tasks' workers. */
-#include "base/crc32c.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/docker_labels.h"
 #include "proto/task/task_network.h"
 #include "server/api/elbv2/targets.h"
+#include "server/base/crc32c.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/reply.h"
 

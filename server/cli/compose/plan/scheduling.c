@@ -1,6 +1,6 @@
 /* How many tasks run, where, and how they are replaced. */
-#include "base/text.h"
 #include "proto/task/restart_rule.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 
 #define WORD_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@"

@@ -2,7 +2,7 @@
  * Reduces a plan to some of its services. All are planned first, because what one service becomes
  * depends on the others, and must be the same as in an `up` of the whole project.
  */
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 
 void plan_select(struct compose_plan *plan, const char *name, bool with_dependencies)

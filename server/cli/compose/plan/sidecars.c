@@ -2,9 +2,9 @@
  * A *sidecar* is a service with `network_mode: service:OWNER`. It is planned like any other, but
  * gets no ECS service: its container runs in its owner's task (deploy/sidecars.h).
  */
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/docker_labels.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 
 #define PREFIX "service:"

@@ -6,8 +6,8 @@
  */
 #include <fnmatch.h>
 
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 
 #define HOST_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-"

@@ -2,9 +2,9 @@
 
 #include <errno.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/program.h"
 #include "storage/files/file.h"
 

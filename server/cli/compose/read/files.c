@@ -6,9 +6,9 @@
 
 #include <errno.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/yaml_json.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/compose/read/read.h"
 #include "server/cli/compose/read/schema.h"
 #include "server/cli/compose/read/variables.h"

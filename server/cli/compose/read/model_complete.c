@@ -1,4 +1,4 @@
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/read/read.h"
 #include "server/cli/compose/read/scalars.h"
 #include "server/cli/compose/read/variables.h"

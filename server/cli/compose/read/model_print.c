@@ -1,8 +1,8 @@
 #include <ctype.h>
 
-#include "base/mem.h"
-#include "base/safe_text.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/safe_text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/read/read.h"
 
 #define PLAIN_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:"

@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <unistd.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/read/files.h"
 #include "server/cli/compose/read/variables.h"
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/cli/compose/read/variables.h"
 
 #define DIGITS "0123456789"

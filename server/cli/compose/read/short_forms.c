@@ -3,9 +3,9 @@
 #include <arpa/inet.h>
 #include <ctype.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 
 enum { PORT_BYTES = 256 }; /* Roughly the memory of a port in the model. */
 

@@ -2,8 +2,8 @@
 
 #include <ctype.h>
 
-#include "base/text.h"
-#include "base/utf8.h"
+#include "server/base/text.h"
+#include "server/base/utf8.h"
 #include "storage/files/file.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"

@@ -11,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/lab/disks_clocks/preload/preload.h"
 
 enum { BLOCK_BYTES = 4096, STEP_MS = 10 };

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/cli/connection/stored_authority.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/lab/daemon.h"
 #include "server/lab/disks_clocks/defect_files.h"
 #include "server/lab/faults/kinds/kinds.h"

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
 #include "server/lab/network/containers/task_location.h"

@@ -17,8 +17,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
 #include "server/lab/faults/programs.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/lab/cpu_memory/squeeze.h"
 #include "server/lab/cpu_memory/throttle.h"
 #include "server/lab/daemon.h"

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 #define HEAD_END   "\r\n\r\n"
 #define REQUEST_ID "00000000-0000-4000-8000-000000000000"

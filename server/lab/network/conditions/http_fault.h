@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { HTTP_FAULT_TEXT_SIZE = 128 };
 

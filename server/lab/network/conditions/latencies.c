@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/scope.h"
+#include "server/base/mem.h"
+#include "server/base/scope.h"
 #include "server/lab/network/conditions/quantity.h"
 
 static const struct preset {

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/number.h"
+#include "server/base/number.h"
 
 enum { UNITS_MAX = 6 };
 

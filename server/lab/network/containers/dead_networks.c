@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/lab/network/containers/filter_namespaces.h"
 
 static const struct packets_effect lost = {.loss_ppm = PACKETS_ALL_LOST};

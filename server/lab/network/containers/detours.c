@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/daemon.h"
 #include "server/lab/network/conditions/http_filter.h"
 #include "server/lab/network/containers/filter_namespaces.h"

@@ -6,9 +6,9 @@
 #include <sched.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/log.h"
 
 #define MACHINE "" /* Used instead of a path for the daemon's own namespace. */

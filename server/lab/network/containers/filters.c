@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/daemon.h"
 #include "server/lab/network/conditions/traffic.h"
 #include "server/lab/network/containers/filter_namespaces.h"

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
 #include "proto/network/map_merge.h"
+#include "server/base/mem.h"
 #include "server/lab/launch.h"
 #include "server/worker/network/map/map_watch.h"
 #include "server/worker/network/network.h"

@@ -10,12 +10,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
 #include "proto/limits/consensus.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 #include "server/lab/network/nodes/acceptor.h"
 #include "server/lab/network/nodes/loop_thread.h"
 #include "server/lab/network/nodes/probe_ports.h"

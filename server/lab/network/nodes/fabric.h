@@ -16,7 +16,7 @@
 
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/lab/layout.h"
 #include "server/lab/network/conditions/traffic.h"
 #include "server/lab/network/nodes/faults.h"

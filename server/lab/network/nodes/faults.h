@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 #include "server/lab/layout.h"
 #include "server/lab/network/conditions/impairment.h"
 

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/rng.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/rng.h"
 
 enum {
     QUEUE_BYTES = 1 << 20, /* Maximum bytes in flight. Beyond this the sender is no longer read. */

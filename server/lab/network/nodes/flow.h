@@ -11,8 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
-#include "base/list.h"
+#include "server/base/bytes.h"
+#include "server/base/list.h"
 #include "server/lab/network/conditions/impairment.h"
 
 struct rng;

@@ -6,9 +6,9 @@
 #include <sys/eventfd.h>
 #include <sys/prctl.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "storage/files/file.h"
 
 struct loop_thread {

@@ -4,8 +4,8 @@
 #include <netinet/ip.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "proto/limits/consensus.h"
+#include "server/base/err.h"
 
 enum {
     RULE_LENGTH = 6,

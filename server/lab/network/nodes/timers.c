@@ -6,9 +6,9 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 struct timers {
     int fd;

@@ -8,10 +8,10 @@
 #include <sys/pidfd.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/lab/launch.h"
 #include "server/system/procfs.h"
 #include "server/worker/balancer/haproxy/proxy.h"

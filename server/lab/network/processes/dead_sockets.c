@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/list.h"
-#include "base/mem.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 #include "server/lab/network/processes/sockets.h"
 #include "server/lab/proc.h"
 #include "storage/files/file.h"

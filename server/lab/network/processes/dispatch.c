@@ -9,10 +9,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/task/task_network.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/network/conditions/traffic.h"
 #include "server/lab/network/processes/callers.h"
 #include "server/lab/network/processes/isolation.h"

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 
 enum { BUCKETS = 1024 };
 

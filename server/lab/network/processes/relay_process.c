@@ -9,10 +9,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/task/short_id.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/launch.h"
 #include "server/lab/machine.h"
 #include "server/lab/network/containers/task_location.h"

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/lab/proc.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"

@@ -13,10 +13,10 @@
 #include <search.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/lab/network/conditions/http_filter.h"
 #include "server/lab/network/nodes/relay.h"
 #include "server/lab/network/processes/sockets.h"

@@ -18,9 +18,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/cli/cli_command.h"
 #include "server/lab/lab_commands.h"
 #include "storage/files/file.h"

@@ -8,10 +8,10 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/lab/lab_commands.h"

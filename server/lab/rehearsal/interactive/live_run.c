@@ -3,10 +3,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/level/version.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/lab/rehearsal/definition.h"
 #include "server/lab/rehearsal/play/play.h"

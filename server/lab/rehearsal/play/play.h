@@ -7,8 +7,8 @@
 #include <jansson.h>
 #include <netinet/in.h>
 
-#include "base/bytes.h"
-#include "base/rng.h"
+#include "server/base/bytes.h"
+#include "server/base/rng.h"
 #include "server/lab/faults/target.h"
 #include "server/lab/rehearsal/rehearse.h"
 #include "server/lab/rehearsal/service.h"

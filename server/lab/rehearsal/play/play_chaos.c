@@ -8,7 +8,7 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/rehearsal/play/play.h"

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 #include "server/lab/load/history.h"

@@ -4,8 +4,8 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/lab/operations/op_checks.h"
 #include "server/lab/rehearsal/line_pipe.h"
 #include "server/lab/rehearsal/play/play.h"

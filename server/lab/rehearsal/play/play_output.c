@@ -4,8 +4,8 @@
 #include <string.h>
 #include <uv.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/play/play.h"
 #include "server/lab/rehearsal/task_logs.h"

@@ -3,7 +3,7 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/clients/client_files.h"
 #include "server/lab/rehearsal/definition.h"

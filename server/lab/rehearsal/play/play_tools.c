@@ -4,11 +4,11 @@
 #include <regex.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/safe_text.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/safe_text.h"
+#include "server/base/text.h"
+#include "server/base/utf8.h"
 #include "server/cli/reply.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/play/play.h"

@@ -4,7 +4,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/cli/reply.h"
 #include "server/lab/clients/client_files.h"
 #include "server/lab/load/discovery.h"

@@ -5,9 +5,9 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
+#include "server/base/utf8.h"
 #include "server/lab/rehearsal/read/reading.h"
 
 enum { COMPOSE_MS = 15 * 60 * 1000, TERRAFORM_MS = 30 * 60 * 1000 };

@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/lab/operations/op_history.h"
 #include "server/lab/rehearsal/read/reading.h"
 

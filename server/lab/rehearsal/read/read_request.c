@@ -5,8 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/lab/rehearsal/read/reading.h"
 
 #define BLANKS   " \t\r"

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/lab/load/sample.h"
 #include "server/lab/rehearsal/read/reading.h"
 

@@ -5,10 +5,10 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
 #include "server/api/acm/order.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/net/tls/pem.h"
 #include "server/net/web/proxy.h"
 #include "server/system/clock.h"

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/manager/features/acm/acme_options.h"
 
 struct acme_client {

@@ -6,13 +6,13 @@
 #include <openssl/sha.h>
 #include <openssl/x509v3.h>
 
-#include "base/base64.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/limits/certificates.h"
 #include "server/api/acm/certificate.h"
 #include "server/api/acm/order.h"
 #include "server/api/acm/pem.h"
+#include "server/base/base64.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/pem.h"
 

@@ -1,10 +1,10 @@
 #include "server/manager/features/acm/issuer.h"
 
-#include "base/text.h"
 #include "server/api/acm/dns_validation.h"
 #include "server/api/acm/order.h"
 #include "server/api/acm/uses.h"
 #include "server/api/operation.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/acm/attempt.h"
 #include "server/system/log.h"

@@ -2,9 +2,9 @@
 
 #include <errno.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/scope.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/scope.h"
 
 SCOPED(struct alarm_point *, free);
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/ecs/deployment/alarms.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/alarms/alarms_scan.h"
 #include "server/system/log.h"

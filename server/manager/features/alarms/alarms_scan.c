@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "scheduler/view/textmap.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/cloudwatch/alarms/text.h"

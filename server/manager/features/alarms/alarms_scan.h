@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/command.pb-c.h"
+#include "server/base/scope.h"
 #include "server/manager/features/metrics/metric_reader.h"
 #include "storage/env/env.h"
 

@@ -4,8 +4,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/rng.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
@@ -15,6 +13,8 @@
 #include "server/api/operation.h"
 #include "server/api/redact.h"
 #include "server/api/sts/api.h"
+#include "server/base/rng.h"
+#include "server/base/text.h"
 #include "server/system/random_bytes.h"
 
 enum { TEXT_MAX = 1000 }; /* Maximum length of client-supplied strings and error messages. */

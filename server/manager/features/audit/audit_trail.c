@@ -9,10 +9,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "server/api/cloudtrail/lookup.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/audit/audit_files.h"
 #include "server/system/clock.h"

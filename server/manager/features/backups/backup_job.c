@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/utf8.h"
+#include "server/base/utf8.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/system/log.h"

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 #define TIME_FORM "00000000T000000Z-"
 

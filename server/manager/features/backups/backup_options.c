@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/text.h"
 #include "server/api/operator/backups.h"
+#include "server/base/text.h"
 #include "server/manager/features/backups/backup_target.h"
 #include "server/system/duration.h"
 

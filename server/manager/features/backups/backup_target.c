@@ -3,8 +3,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/program.h"
 
 enum step { STEP_COPY, STEP_SYNC, STEP_DIGEST, STEP_RENAME, STEP_LIST, STEP_REMOVE, STEP_COUNT };

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/must.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/backups/backup_directory.h"
 #include "server/manager/features/backups/backup_job.h"

@@ -11,7 +11,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/manager/controllers/runner.h"
 #include "server/manager/features/backups/backup_options.h"
 #include "storage/env/disk_key.h"

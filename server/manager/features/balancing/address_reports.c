@@ -4,13 +4,13 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "base/list.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/addresses.h"
 #include "proto/operator_addresses.pb-c.h"
 #include "server/api/operator/addresses/api.h"
+#include "server/base/list.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 
 struct report {

@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/state.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/manager/features/balancing/group_traffic.h"
 #include "storage/env/env.h"
 

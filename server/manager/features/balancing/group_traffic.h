@@ -12,8 +12,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/scope.h"
 
 struct group_traffic;
 

@@ -5,11 +5,11 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/operation.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/watch_server.h"

@@ -4,12 +4,12 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "server/api/elbv2/configuration.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/visibility.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <pthread.h>
 
-#include "base/must.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/must.h"
 #include "server/system/clock.h"
 
 enum { FRESH_MS = 25000 }; /* Outlasts one lost broadcast. */

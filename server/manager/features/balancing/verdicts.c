@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/targets.h"
 #include "server/api/operator/tables.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 
 enum {
     VERDICTS_MAX = 200000, /* Per decision. */

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/core_loop.h"
 #include "server/system/log.h"
 #include "server/system/program.h"

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
 #include "proto/task/provider.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/operation.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/capacity/capacity_command.h"

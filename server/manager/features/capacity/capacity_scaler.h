@@ -12,7 +12,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/manager/controllers/controller.h"
 #include "server/manager/manager_options.h"
 

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 struct console_file {
     const char *name;   /* NULL ends the array. */

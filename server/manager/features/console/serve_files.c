@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/must.h"
 #include "proto/codec/json.h"
+#include "server/base/must.h"
 #include "server/manager/features/console/console.h"
 #include "server/manager/features/console/files.h"
 #include "server/manager/http/unzip.h"

@@ -3,9 +3,9 @@
  * call on this connection. Nothing is submitted or recorded.
  */
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/api.h"
+#include "server/base/text.h"
 #include "server/manager/features/audit/audit_record.h"
 #include "server/manager/features/console/console.h"
 #include "server/manager/guard.h"

@@ -3,8 +3,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/provider.h"
@@ -14,6 +12,8 @@
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/render.h"
+#include "server/base/hex.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/cost/usage_store.h"
 #include "server/manager/remote/usage_internal.h"

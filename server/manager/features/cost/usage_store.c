@@ -17,9 +17,9 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "proto/limits/names.h"
 #include "server/api/operator/cost/range.h"
+#include "server/base/err.h"
 
 enum series { TASKS = 't', CPU = 'c', MEMORY = 'm', GPU = 'g', RECORDED = 'r' };
 

@@ -5,9 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/network/dns_view.h"
 #include "proto/task/service_connect.h"
@@ -17,6 +14,9 @@
 #include "server/api/ecs/connect/targets.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/features/dns/dns_balancer.h"
 #include "server/manager/guard.h"
 #include "server/services/route53/manager/dns_hosted.h"

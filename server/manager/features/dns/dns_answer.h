@@ -14,7 +14,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/manager/features/dns/live_managers.h"
 #include "server/manager/features/dns/unreachable.h"
 #include "storage/env/env.h"

@@ -3,9 +3,9 @@
 #include <ldns/ldns.h>
 #include <string.h>
 
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/guard.h"
 #include "server/manager/quarantine.h"
 #include "server/system/log.h"

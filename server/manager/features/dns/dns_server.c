@@ -6,10 +6,10 @@
 #include <string.h>
 #include <uv.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/features/dns/dns_responder.h"
 #include "server/net/address.h"
 #include "server/net/floating.h"

@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <pthread.h>
 
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/consensus.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 
 /* A manager repeats its report every few seconds, as long as it is not empty. */

@@ -1,14 +1,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/logs/access_logs.h"
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/features/logs/destination.h"
 
 static int refuse(struct destination *out, const char *problem)

@@ -2,7 +2,7 @@
 
 #include <stdbool.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 /* A hash set with open addressing, at most half full. */
 struct generation {

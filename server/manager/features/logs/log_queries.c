@@ -2,9 +2,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/events.h"
@@ -12,6 +9,9 @@
 #include "server/api/logs/pattern.h"
 #include "server/api/logs/streams.h"
 #include "server/api/logs/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/consensus/members/inquiries.h"
 #include "server/manager/core_loop.h"

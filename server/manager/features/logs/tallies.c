@@ -6,14 +6,14 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/cloudwatch/put.h"
 #include "server/api/logs/metric_filter.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/logs/counted.h"
 #include "server/system/clock.h"

@@ -3,14 +3,14 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
 #include "proto/task/short_id.h"
 #include "server/api/logs/streams.h"
 #include "server/api/logs/tables.h"
+#include "server/base/err.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/logs/log_service_internal.h"
 

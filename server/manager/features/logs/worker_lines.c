@@ -5,14 +5,14 @@
 #include <string.h>
 #include <zstd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/logs/access_logs.h"
 #include "server/api/logs/tables.h"
 #include "server/api/operation.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/logs/destination.h"

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 struct broadcast_item {
     struct inquiry inquiry;

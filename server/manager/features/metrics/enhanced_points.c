@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
 #include "server/manager/features/metrics/enhanced_internal.h"
 #include "server/manager/features/metrics/metric_answers.h"
 

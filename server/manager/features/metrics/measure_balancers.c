@@ -1,12 +1,12 @@
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/balancing/measurements.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/tables.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/balancing/group_metrics.h"

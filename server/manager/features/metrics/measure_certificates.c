@@ -1,7 +1,7 @@
-#include "base/mem.h"
 #include "server/api/acm/names.h"
 #include "server/api/acm/order.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/metrics/measure.h"
 

@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/task/service_connect.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/cloudmap/tables.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/metrics/measure.h"
 #include "server/manager/remote/usage_internal.h"

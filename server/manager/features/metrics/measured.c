@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/render.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/manager/features/metrics/broadcast.h"
 #include "server/manager/features/metrics/metric_answers.h"
 

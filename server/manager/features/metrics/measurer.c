@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/components/component.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/cost/cost_collector.h"

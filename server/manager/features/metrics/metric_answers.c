@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/metrics.pb-c.h"
@@ -14,6 +13,7 @@
 #include "server/api/cloudwatch/metric_list.h"
 #include "server/api/cloudwatch/query.h"
 #include "server/api/cloudwatch/samples.h"
+#include "server/base/err.h"
 #include "server/manager/features/metrics/metrics.h"
 #include "server/manager/features/metrics/missed.h"
 

@@ -2,9 +2,9 @@
 
 #include <errno.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "server/api/cloudwatch/query.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/metrics/metrics.h"
 

@@ -9,12 +9,12 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/limits/cloudwatch.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/put.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/cost/usage_store.h"
 #include "server/manager/features/prometheus/exposition.h"

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "base/text.h"
 #include "server/api/iam/oidc/api.h"
 #include "server/api/sts/jwt.h"
+#include "server/base/text.h"
 #include "server/manager/core_loop.h"
 #include "server/net/web/fetch.h"
 #include "server/net/web/proxy.h"

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "base/utf8.h"
+#include "server/base/utf8.h"
 
 void exposition_family(struct buffer *out, const char *type, const char *name, const char *help)
 {

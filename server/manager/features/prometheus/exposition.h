@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append a whole family that consists of one value without labels. */
 void exposition_gauge(struct buffer *out, const char *name, const char *help, uint64_t value);

@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { HISTOGRAM_BOUNDS = 13 };
 

@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/consensus/core/call.h"
 #include "storage/env/env.h"
 

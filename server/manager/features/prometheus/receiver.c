@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/core_loop.h"
 #include "server/net/web/curl_library.h"
 #include "server/net/web/proxy.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/metrics/broadcast.h"
 #include "server/manager/features/metrics/metric_answers.h"

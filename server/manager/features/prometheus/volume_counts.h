@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "storage/env/env.h"
 
 enum { VOLUME_SERIES_MAX = 10000 }; /* For each family. */

@@ -3,9 +3,9 @@
 #include <pthread.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/prometheus/certificate_counts.h"
 #include "server/system/clock.h"

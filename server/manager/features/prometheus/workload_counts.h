@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "storage/env/env.h"
 
 struct workload_counts;

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/prometheus.pb-c.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/statistic.h"
+#include "server/base/mem.h"
 #include "server/manager/features/metrics/metrics.h"
 
 enum { LABELS_MAX = METRIC_DIMENSIONS + 3 }; /* Including the name, job and unit. */

@@ -12,8 +12,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "scheduler/view/textmap.h"
+#include "server/base/bytes.h"
 #include "storage/metrics/set.h"
 
 /* Set `job` and `at_ms`, and zero the rest. */

@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <math.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/application_autoscaling/predictive.h"
 #include "server/api/application_autoscaling/tables.h"
 #include "server/api/operation.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/metrics/metric_reader.h"
 

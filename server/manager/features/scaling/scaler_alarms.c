@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/application_autoscaling/names.h"
@@ -14,6 +12,8 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/manager/features/alarms/alarm_points.h"
 
 enum {

@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/state.pb-c.h"
+#include "server/base/scope.h"
 #include "storage/env/env.h"
 
 struct alarm_calls;

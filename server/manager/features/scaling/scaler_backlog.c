@@ -3,9 +3,9 @@
 #include <math.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "server/api/cloudwatch/query.h"
 #include "server/api/cloudwatch/queue_metrics.h"
+#include "server/base/text.h"
 #include "server/manager/features/metrics/metrics.h"
 #include "server/services/sqs/api/tables.h"
 

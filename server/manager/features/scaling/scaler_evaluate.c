@@ -5,10 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
 #include "proto/task/target_health.h"
@@ -19,6 +15,10 @@
 #include "server/api/application_autoscaling/tracked_group.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/scaling/forecast.h"
 #include "server/manager/features/scaling/scaler_alarms.h"

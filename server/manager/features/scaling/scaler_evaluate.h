@@ -12,9 +12,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/command.pb-c.h"
 #include "scheduler/service/target_tracking.h"
+#include "server/base/scope.h"
 #include "server/manager/features/balancing/group_traffic.h"
 #include "server/manager/remote/usage.h"
 

@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/cron/schedule.h"
 #include "proto/cron/time_zone_file.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/application_autoscaling/tables.h"
 #include "server/api/render.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/system/log.h"
 

@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/command.pb-c.h"
+#include "server/base/scope.h"
 #include "storage/env/env.h"
 
 struct scheduled_actions; /* Caches when each action is next due. */

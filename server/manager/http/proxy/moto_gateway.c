@@ -2,8 +2,8 @@
 
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/http/proxy/gateway.h"

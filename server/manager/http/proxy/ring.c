@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/http/proxy/upstream.h"
 
 void ring_fini(struct ring *ring)

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/http/proxy/upstream_internal.h"
 #include "server/net/web/proxy.h"

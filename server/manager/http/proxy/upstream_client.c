@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/http/proxy/upstream_internal.h"
 
 enum {

@@ -11,7 +11,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 #include "server/manager/http/proxy/ring.h"
 #include "server/manager/http/proxy/upstream.h"
 #include "server/net/web/curl_library.h"

@@ -4,10 +4,10 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/endian.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/http/sessions/websocket.h"
 
 /* Numbers are big-endian. */

@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { DATA_CHANNEL_RECENT = 64, DATA_CHANNEL_ID_BYTES = 16 };
 

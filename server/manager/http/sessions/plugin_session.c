@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/ecs/task/execute.h"
+#include "server/base/mem.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/http/sessions/data_channel.h"
 #include "server/manager/http/sessions/websocket.h"

@@ -9,10 +9,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/manager/http/sessions/plugin_session.h"
 #include "server/manager/http/sessions/session_end.h"
 #include "server/manager/remote/remote_sessions.h"

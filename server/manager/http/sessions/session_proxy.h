@@ -12,7 +12,7 @@
 
 #include <microhttpd.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 struct plugin_session;
 struct session_proxies;

@@ -7,11 +7,11 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/task/execute.h"
 #include "server/api/operator/sessions.h"
+#include "server/base/err.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/http/audit_calls.h"

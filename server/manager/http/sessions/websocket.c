@@ -3,9 +3,9 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 enum opcode { CONTINUATION = 0, TEXT = 1, BINARY = 2, PING = 9, PONG = 10 };
 enum { FINAL = 0x80, MASKED = 0x80, LENGTH_16 = 126, MASK_BYTES = 4 };

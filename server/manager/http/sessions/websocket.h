@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 enum { WEBSOCKET_MAX_BYTES = 0xffff }; /* One message, in either direction. */
 

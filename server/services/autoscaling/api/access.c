@@ -1,11 +1,11 @@
 /* IAM requirements of changes: the action on the group or launch configuration. The ARN of one that
  * does not exist has a wildcard in place of its id. Naming a launch template or an instance profile
  * also needs iam:PassRole for the profile's role. */
-#include "base/text.h"
 #include "server/api/ec2/launch_templates/launch.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/iam/profiles/profiles.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/autoscaling/api/api.h"
 #include "server/services/autoscaling/api/tables.h"
 

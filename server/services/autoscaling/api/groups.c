@@ -1,11 +1,11 @@
 /* Creates and deletes groups, and changes their settings, tags and target groups. */
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/elbv2/tables.h"
 #include "server/api/kit/tags.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/autoscaling/api/apply.h"
 #include "server/services/autoscaling/api/launch.h"
 

@@ -2,7 +2,6 @@
  * The life of an instance: its worker registers and joins, its termination drains the worker, and
  * after its machine is removed the worker is deregistered. Each step is recorded as an activity.
  */
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/network/worker_groups.h"
 #include "proto/task/attributes.h"
@@ -11,6 +10,7 @@
 #include "server/api/elbv2/group/worker_targets.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/kit/peek.h"
+#include "server/base/text.h"
 #include "server/services/autoscaling/api/apply.h"
 
 enum {

@@ -1,6 +1,6 @@
 /* Describes groups, their activities, and launch configurations. */
-#include "base/text.h"
 #include "server/api/kit/paging.h"
+#include "server/base/text.h"
 #include "server/services/autoscaling/api/api.h"
 #include "server/services/autoscaling/api/tables.h"
 

@@ -1,6 +1,6 @@
 #include "server/services/autoscaling/api/tables.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 const struct record_table asg_table = {
     TABLE_SCALING_GROUP, &fleet__group__descriptor, .key = {"name"},

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/metrics/measure.h"
 #include "server/services/autoscaling/api/api.h"

@@ -2,8 +2,8 @@
 
 #include <sys/param.h>
 
-#include "base/text.h"
 #include "server/api/volumes/policy.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/capacity/capacity_machines.h"
 

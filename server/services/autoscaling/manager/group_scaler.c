@@ -1,7 +1,7 @@
 #include "server/services/autoscaling/manager/group_scaler.h"
 
-#include "base/text.h"
 #include "server/api/operation.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/services/autoscaling/api/launch.h"

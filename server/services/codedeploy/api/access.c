@@ -3,11 +3,11 @@
  * of the tasks that a deployment starts. */
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/api.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/services/codedeploy/api/api.h"
 #include "server/services/codedeploy/api/app_spec.h"
 #include "server/services/codedeploy/api/names.h"

@@ -11,8 +11,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/command.pb-c.h"
+#include "server/base/bytes.h"
 
 /* Member names are case-insensitive. Return the AppSpec, or NULL with an error message in
  * *out_problem. The caller frees either. */

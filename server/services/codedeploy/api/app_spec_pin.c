@@ -2,12 +2,12 @@
 
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/services/codedeploy/api/app_spec.h"
 
 #define MEMBER "TaskDefinition"

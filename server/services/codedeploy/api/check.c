@@ -2,9 +2,9 @@
  * its application. */
 #include <string.h>
 
-#include "base/err.h"
 #include "server/api/state/deletions.h"
 #include "server/api/state/tables_check_internal.h"
+#include "server/base/err.h"
 #include "server/services/codedeploy/api/api.h"
 #include "server/services/codedeploy/api/tables.h"
 

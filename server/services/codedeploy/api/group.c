@@ -2,12 +2,12 @@
 
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/words.h"
 #include "server/api/kit/rules.h"
 #include "server/api/render.h"
+#include "server/base/text.h"
 #include "server/services/codedeploy/api/configurations.h"
 
 enum { WAIT_MINUTES_MAX = 2880 };

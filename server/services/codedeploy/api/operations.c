@@ -1,5 +1,5 @@
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/services/codedeploy/api/api.h"
 #include "server/services/codedeploy/api/app_spec.h"
 #include "server/services/codedeploy/api/app_spec_pin.h"

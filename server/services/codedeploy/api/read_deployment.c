@@ -2,12 +2,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
 #include "server/api/kit/paging.h"
 #include "server/api/text.h"
+#include "server/base/endian.h"
+#include "server/base/text.h"
 #include "server/services/codedeploy/api/api.h"
 #include "server/services/codedeploy/api/names.h"
 #include "server/services/codedeploy/api/progress.h"

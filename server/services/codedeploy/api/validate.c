@@ -4,10 +4,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/code_deploy.h"
 #include "server/api/ecs/checks.h"
+#include "server/base/text.h"
 #include "server/services/codedeploy/api/api.h"
 #include "server/services/codedeploy/api/app_spec.h"
 #include "server/services/codedeploy/api/group.h"

@@ -2,7 +2,7 @@
  * request names. */
 #include <string.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/services/ecr/api/api.h"
 #include "server/services/ecr/api/names.h"
 #include "server/services/ecr/api/tables.h"

@@ -2,7 +2,6 @@
  * responses. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/limits/registry.h"
 #include "server/api/kit/resource.h"
 #include "server/api/kit/tables_write.h"
@@ -10,6 +9,7 @@
 #include "server/api/state/deletions.h"
 #include "server/api/state/quota.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/ecr/api/api.h"
 #include "server/services/ecr/api/describe.h"
 #include "server/services/ecr/api/names.h"

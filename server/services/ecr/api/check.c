@@ -1,8 +1,8 @@
 /* Consistency check of repositories: each image and tag has a repository, and each tag has an
  * image. */
-#include "base/err.h"
 #include "server/api/state/deletions.h"
 #include "server/api/state/tables_check_internal.h"
+#include "server/base/err.h"
 #include "server/services/ecr/api/api.h"
 #include "server/services/ecr/api/tables.h"
 

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 #include "server/services/ecr/api/names.h"
 
 bool registry_is_own(const State__Settings *settings, const char *registry_id)

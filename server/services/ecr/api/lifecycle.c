@@ -4,9 +4,9 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/limits/registry.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum { DAY_MS = 24 * 60 * 60 * 1000, WILDCARDS_MAX = 4 };
 

@@ -5,9 +5,9 @@
 
 #include <stdbool.h>
 
-#include "base/scope.h"
 #include "proto/ecr_state.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "server/base/scope.h"
 
 /* A younger image without a tag is ignored, because it may belong to an index that is still being
  * pushed. */

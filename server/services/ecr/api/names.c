@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/arn/arn.h"
+#include "server/base/mem.h"
 
 #define LOWER_ALNUM "abcdefghijklmnopqrstuvwxyz0123456789"
 #define DIGITS      "0123456789"

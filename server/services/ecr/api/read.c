@@ -2,13 +2,13 @@
  * except for the registry's host. */
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
 #include "server/api/sts/session.h"
 #include "server/api/text.h"
+#include "server/base/base64.h"
+#include "server/base/text.h"
 #include "server/services/ecr/api/api.h"
 #include "server/services/ecr/api/describe.h"
 #include "server/services/ecr/api/names.h"

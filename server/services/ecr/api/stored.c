@@ -2,11 +2,11 @@
 
 #include <stdio.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/limits/registry.h"
 #include "proto/operator_images.pb-c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/services/ecr/api/api.h"
 #include "server/services/ecr/api/tables.h"
 

@@ -2,13 +2,13 @@
 
 #include <errno.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/registry.h"
 #include "proto/operator_images.pb-c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/services/ecr/manager/blob_store.h"
 #include "storage/files/file.h"
 

@@ -2,9 +2,9 @@
 
 #include <sys/param.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/mem.h"
 #include "server/services/ecr/api/api.h"
 
 enum { BLOCK_BYTES = 64 << 10 };

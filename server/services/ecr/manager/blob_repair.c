@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/operator_images.pb-c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/services/ecr/api/stored.h"
 #include "server/services/ecr/api/tables.h"

@@ -10,10 +10,10 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/log.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"

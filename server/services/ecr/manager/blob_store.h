@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* A name is a hash of the repository's name, a hyphen, and the digits of the blob's digest. */
 enum { BLOB_NAME_CHARS = 32 + 1 + 64 };

@@ -1,7 +1,7 @@
 #include "server/services/ecr/manager/image_expiry.h"
 
-#include "base/text.h"
 #include "server/api/operation.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/services/ecr/api/lifecycle.h"
 #include "server/services/ecr/api/tables.h"

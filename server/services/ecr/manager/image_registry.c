@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/net/web/fetch.h"
 #include "server/system/disk_secret.h"
 

@@ -17,16 +17,16 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/base64.h"
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/ecr.pb-c.h"
 #include "proto/limits/api.h"
 #include "proto/limits/names.h"
 #include "proto/limits/registry.h"
+#include "server/base/base64.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/audit_calls.h"
 #include "server/manager/http/authorize.h"

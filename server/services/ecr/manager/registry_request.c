@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/text.h"
+#include "server/base/bytes.h"
+#include "server/base/text.h"
 
 #define READS         "GET HEAD"
 #define SEGMENT_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~:=+,@"

@@ -1,7 +1,6 @@
 /* ChangeFileSystem: applies the mutating operations of EFS. read.c builds their responses. */
 #include <inttypes.h>
 
-#include "base/text.h"
 #include "proto/task/attributes.h"
 #include "proto/task/lab_encryption.h"
 #include "proto/task/task_network.h"
@@ -11,6 +10,7 @@
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/efs/api/api.h"
 #include "server/services/efs/api/tables.h"
 

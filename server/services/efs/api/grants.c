@@ -2,13 +2,13 @@
 
 #include <netinet/in.h>
 
-#include "base/text.h"
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/efs/api/tables.h"
 
 enum { NFS_PORT = 2049 };

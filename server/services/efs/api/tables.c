@@ -1,6 +1,6 @@
 #include "server/services/efs/api/tables.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 
 const struct record_table file_system_table = {
     TABLE_FILE_SYSTEM, &fs__file_system__descriptor, .key = {"id"},

@@ -1,5 +1,5 @@
-#include "base/text.h"
 #include "server/api/kms/keys.h"
+#include "server/base/text.h"
 #include "server/services/efs/api/api.h"
 #include "server/services/efs/api/grants.h"
 #include "server/services/efs/api/tables.h"

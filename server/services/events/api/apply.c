@@ -2,8 +2,8 @@
  * responses. */
 #include <string.h>
 
-#include "base/text.h"
 #include "server/api/kit/tags.h"
+#include "server/base/text.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/delivery/backlog_write.h"
 #include "server/services/events/api/delivery/timer_write.h"

@@ -1,10 +1,10 @@
 /* Checks the permissions of rules and schedules as an invocation would. Nobody receives the error
  * of a real invocation, so a job whose role lacks a permission would otherwise stop unnoticed. */
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/level/level.h"
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/operator/doctor/upgrade.h"
+#include "server/base/text.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/targets/rights.h"
 #include "server/services/events/api/targets/run_task.h"

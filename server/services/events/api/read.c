@@ -1,9 +1,9 @@
 /* Renders the operations that read rules, their targets and the bus. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/kit/paging.h"
+#include "server/base/text.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/json/pattern.h"
 #include "server/services/events/api/tables.h"

@@ -1,10 +1,10 @@
 /* Validates EventBridge requests. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "proto/cron/schedule.h"
 #include "proto/limits/ecs.h"
+#include "server/base/text.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/json/pattern.h"
 #include "server/services/events/api/names.h"

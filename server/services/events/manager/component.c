@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/services/events/manager/events.h"
 #include "server/services/sns/manager/component.h"
 

@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "base/list.h"
 #include "proto/events_state.pb-c.h"
+#include "server/base/list.h"
 #include "server/services/events/api/targets/http_call.h"
 #include "server/services/events/api/targets/rights.h"
 #include "server/services/events/api/targets/target.h"

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/text.h"
 #include "server/api/operation.h"
+#include "server/base/text.h"
 #include "server/manager/outgoing/sender.h"
 #include "server/system/log.h"
 

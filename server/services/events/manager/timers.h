@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "server/services/events/api/tables.h"
 
 struct timers_due {

@@ -2,7 +2,7 @@
 
 #include <strings.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/services/fis/api/names.h"
 
 #define PARAMETERS(...) ((const struct parameter[]){__VA_ARGS__, {0}})

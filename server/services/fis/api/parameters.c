@@ -3,9 +3,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
 #include "server/api/cloudwatch/alarms/names.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
 #include "server/services/fis/api/machines/sources.h"
 #include "server/services/fis/api/names.h"
 

@@ -1,9 +1,9 @@
 /* Authorization for RDS: a call needs its action on every resource that it names, and
  * iam:PassRole for a monitoring role. */
-#include "base/text.h"
 #include "server/api/ecs/api.h"
 #include "server/api/kit/tag_list.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/archives.h"
 

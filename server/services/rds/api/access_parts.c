@@ -7,7 +7,6 @@
  */
 #include <strings.h>
 
-#include "base/text.h"
 #include "proto/arn/arn.h"
 #include "proto/task/lab_encryption.h"
 #include "proto/task/secret.h"
@@ -16,6 +15,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/operator/settings/stored.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/codedeploy/api/app_spec.h"
 #include "server/services/efs/api/tables.h"
 #include "server/services/rds/api/api.h"

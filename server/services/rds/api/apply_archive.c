@@ -1,5 +1,5 @@
 /* The record of an instance's archive: where it is written, and how far it reaches. */
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
 

@@ -1,10 +1,10 @@
 /* Subnet, parameter and option groups. */
 #include <strings.h>
 
-#include "base/text.h"
 #include "proto/limits/rds.h"
 #include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/kit/tags.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/engines.h"
 

@@ -2,8 +2,8 @@
  * An instance keeps its image when the tag moves, because another build may sort text differently
  * from its indexes. ECS pins a digest for one deployment; this carries it on to the next ones.
  */
-#include "base/text.h"
 #include "server/api/ecs/tables.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/parts.h"
 

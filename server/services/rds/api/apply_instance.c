@@ -1,8 +1,8 @@
 /* The life of a DB instance: creation, reboots, phases and deletion. */
 #include <ctype.h>
 
-#include "base/text.h"
 #include "server/api/kit/tags.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/parts.h"
 

@@ -1,5 +1,5 @@
 /* ModifyDBInstance. There is no maintenance window, so no change is ever pending. */
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/engines.h"
 

@@ -2,7 +2,6 @@
 #include <ctype.h>
 #include <errno.h>
 
-#include "base/text.h"
 #include "proto/level/agent_version.h"
 #include "proto/limits/rds.h"
 #include "proto/task/lab_encryption.h"
@@ -11,6 +10,7 @@
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/state/zones.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/api/parts.h"

@@ -1,7 +1,7 @@
 /* The records of snapshots. The controller takes the backups, and reports their results. */
-#include "base/text.h"
-#include "base/timestamp.h"
 #include "server/api/kit/tags.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/engines.h"

@@ -2,9 +2,9 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#include "base/text.h"
-#include "base/timestamp.h"
 #include "server/api/ec2/lookup.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/engines.h"

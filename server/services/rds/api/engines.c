@@ -4,8 +4,8 @@
 #include <strings.h>
 #include <sys/param.h>
 
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 
 #define DIGITS "0123456789"
 

@@ -1,11 +1,11 @@
 /* RDS's part in the work of the core. */
-#include "server/api/hooks.h"
-#include "base/text.h"
 #include "server/api/ec2/interfaces/dependents.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/hooks.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/operator/doctor/api.h"
 #include "server/api/operator/doctor/upgrade.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/health.h"

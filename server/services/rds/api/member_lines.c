@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 
 #define ID_CHARS      "0123456789abcdefghijklmnopqrstuvwxyz"
 #define PROBLEM_CHARS ID_CHARS "-_"

@@ -1,10 +1,10 @@
 /* The operations of RDS that only read. */
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "proto/rds_engines.pb-c.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
 #include "server/api/kit/tag_list.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/engines.h"
 

@@ -1,11 +1,11 @@
 /* Validates RDS requests. The engines' scripts rely on the alphabets of names and passwords. */
 #include <fnmatch.h>
 
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/rds.h"
 #include "proto/task/archive_mark.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/engines.h"
 

@@ -1,6 +1,6 @@
 #include "server/services/rds/manager/component.h"
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/consensus/core/visibility.h"
 #include "server/services/rds/manager/databases.h"
 #include "server/services/rds/manager/failovers.h"

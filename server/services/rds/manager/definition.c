@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#include "base/text.h"
 #include "proto/codec/json.h"
+#include "server/base/text.h"
 #include "server/services/rds/manager/plan.h"
 #include "server/services/rds/manager/scripts.h"
 

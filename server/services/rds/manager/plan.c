@@ -2,9 +2,9 @@
 
 #include <errno.h>
 
-#include "base/text.h"
 #include "proto/codec/json.h"
 #include "server/api/secretsmanager/tables.h"
+#include "server/base/text.h"
 #include "server/system/random_bytes.h"
 
 enum { PASSWORD_CHARS = 28 };

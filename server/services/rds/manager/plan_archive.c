@@ -1,6 +1,6 @@
 /* The steps of point-in-time recovery. The uploads themselves need none. */
-#include "base/text.h"
 #include "proto/level/agent_version.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/manager/plan.h"
 #include "server/services/rds/manager/scripts.h"

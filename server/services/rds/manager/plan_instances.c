@@ -1,5 +1,5 @@
 /* The steps of DB instances. Each planner here returns 0 if it has nothing to do, or DB_PLANNED. */
-#include "base/text.h"
+#include "server/base/text.h"
 
 #include "proto/task/aws_times.h"
 #include "proto/task/service_tags.h"

@@ -3,9 +3,9 @@
  * `before` command writes a consistent copy. That command ends with the snapshot's id, by which the
  * job is found again. Jobs run one at a time, because pruning needs the repository for itself.
  */
-#include "base/text.h"
 #include "proto/limits/volumes.h"
 #include "server/api/secretsmanager/tables.h"
+#include "server/base/text.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/manager/plan.h"
 #include "server/services/rds/manager/scripts.h"

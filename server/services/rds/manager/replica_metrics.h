@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "storage/env/env.h"
 
 /* Append nothing if there are no such instances. */

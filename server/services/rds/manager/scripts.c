@@ -1,6 +1,6 @@
 #include "server/services/rds/manager/scripts.h"
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 char *db_script(const struct db_engine *engine)
 {

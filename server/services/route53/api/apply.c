@@ -1,13 +1,13 @@
 /* Applies Route 53's command, and its changes of zones and tags. */
 #include "server/services/route53/api/apply.h"
 
-#include "base/text.h"
 #include "proto/limits/route53.h"
 #include "proto/task/task_network.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/quota.h"
+#include "server/base/text.h"
 #include "server/services/route53/api/api.h"
 #include "server/services/route53/api/names.h"
 

@@ -1,7 +1,7 @@
 /* Applies changes to health checks, and the leader's verdicts on them. */
-#include "base/text.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/quota.h"
+#include "server/base/text.h"
 #include "server/services/route53/api/apply.h"
 
 enum { FAILURE_THRESHOLD = 3 };

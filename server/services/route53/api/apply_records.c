@@ -1,8 +1,8 @@
 /* Applies a batch of changes to copies of the nodes, checks the result, and only then writes it. */
-#include "base/text.h"
 #include "proto/limits/route53.h"
 #include "server/api/elbv2/dns_name.h"
 #include "server/api/kit/tables_write.h"
+#include "server/base/text.h"
 #include "server/services/route53/api/apply.h"
 #include "server/services/route53/api/names.h"
 #include "server/services/route53/api/rdata.h"

@@ -2,9 +2,9 @@
 
 #include <ctype.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/limits/route53.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 #define ESCAPED_STAR "\\052"
 

@@ -2,9 +2,9 @@
 
 #include <arpa/inet.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/services/route53/api/names.h"
 
 /* Fields: 1, 2 and 4 are numbers of that many bytes; a and A are IPv4 and IPv6 addresses; n is a

@@ -1,11 +1,11 @@
 /* Handles Route 53's read operations. Apply builds the responses of the others. */
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "proto/limits/route53.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
 #include "server/api/kit/tag_list.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/services/route53/api/api.h"
 #include "server/services/route53/api/describe.h"
 #include "server/services/route53/api/names.h"

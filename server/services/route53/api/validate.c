@@ -1,9 +1,9 @@
 /* Validates Route 53's requests (route53.proto). */
 #include <arpa/inet.h>
 
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/route53.h"
+#include "server/base/text.h"
 #include "server/services/route53/api/api.h"
 #include "server/services/route53/api/names.h"
 #include "server/services/route53/api/rdata.h"

@@ -1,8 +1,8 @@
 #include "server/services/route53/manager/dns_routing.h"
 
-#include "base/text.h"
 #include "proto/limits/route53.h"
 #include "server/api/cloudmap/names.h"
+#include "server/base/text.h"
 #include "server/services/route53/api/rdata.h"
 
 enum {

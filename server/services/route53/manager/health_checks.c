@@ -1,7 +1,7 @@
 #include "server/services/route53/manager/health_checks.h"
 
-#include "base/text.h"
 #include "server/api/operation.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/dns/dns_answer.h"
 #include "server/manager/outgoing/sender.h"

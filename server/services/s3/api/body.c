@@ -1,6 +1,6 @@
 /* The request bodies that determine which permissions a request needs. They are re-serialized
  * before forwarding, so that the store reads exactly what was parsed here. */
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/services/s3/api/settings.h"
 #include "server/services/s3/api/tags.h"
 

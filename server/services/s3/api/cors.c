@@ -2,8 +2,8 @@
 
 #include <strings.h>
 
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 
 #define RULE    "CORSRule"
 #define ORIGIN  "CORSRule/AllowedOrigin"

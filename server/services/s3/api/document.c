@@ -3,8 +3,8 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-#include "base/text.h"
 #include "proto/wire/xml.h"
+#include "server/base/text.h"
 
 enum { NAME_CHARS = 40, CODE_POINT_MAX = 0x10ffff, ELEMENTS_MAX = 4096 };
 

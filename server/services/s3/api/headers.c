@@ -1,7 +1,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/services/s3/api/api.h"
 
 const char *const s3_checksum_headers[S3_CHECKSUM_HEADERS] = {

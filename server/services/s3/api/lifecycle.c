@@ -1,10 +1,10 @@
 #include "server/services/s3/api/lifecycle.h"
 
-#include "base/number.h"
-#include "base/text.h"
-#include "base/timestamp.h"
 #include "proto/codec/message.h"
 #include "server/api/kit/rules.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 
 #define DAYS        "Rule/Expiration/Days"
 #define DATE        "Rule/Expiration/Date"

@@ -1,7 +1,7 @@
 #include "server/services/s3/api/listing.h"
 
-#include "base/text.h"
 #include "proto/sigv4/canonical.h"
+#include "server/base/text.h"
 #include "server/services/s3/api/page.h"
 
 /* U+10FFFF stands for S3_PAST in a marker, which must be UTF-8. */

@@ -1,7 +1,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/services/s3/api/api.h"
 
 enum {

@@ -1,9 +1,9 @@
 #include "server/services/s3/api/page.h"
 
-#include "base/number.h"
-#include "base/text.h"
 #include "proto/sigv4/canonical.h"
 #include "proto/wire/form.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/services/s3/api/document.h"
 
 /* SeaweedFS allows larger pages than AWS, and programs may rely on that. A page is in memory. */

@@ -2,10 +2,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/sigv4/canonical.h"
 #include "proto/wire/form.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/services/s3/api/api.h"
 #include "server/services/s3/api/tags.h"
 

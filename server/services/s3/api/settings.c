@@ -1,9 +1,9 @@
 #include "server/services/s3/api/settings.h"
 
-#include "base/must.h"
-#include "base/text.h"
 #include "server/api/kms/keys.h"
 #include "server/api/text.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/services/s3/api/cors.h"
 
 #define XML(name, content) "<" #name ">" content "</" #name ">"

@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/limits/api.h"
 #include "proto/sigv4/canonical.h"
 #include "proto/wire/xml.h"
 #include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/audit_calls.h"

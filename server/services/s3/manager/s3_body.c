@@ -6,11 +6,11 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/services/s3/manager/s3_checksum.h"
 
 #define EMPTY_HASH "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"

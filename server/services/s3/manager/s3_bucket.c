@@ -1,11 +1,11 @@
 #include "server/services/s3/manager/s3_bucket.h"
 
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/sigv4/canonical.h"
 #include "server/api/kit/rules.h"
 #include "server/api/logs/access_logs.h"
 #include "server/api/text.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/http/authorize.h"
 #include "server/services/s3/api/lifecycle.h"

@@ -4,9 +4,9 @@
 #include <strings.h>
 #include <zlib.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 enum { BITS = 8, TABLE = 256 };
 

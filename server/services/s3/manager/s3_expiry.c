@@ -2,9 +2,9 @@
 
 #include <time.h>
 
-#include "base/text.h"
 #include "proto/sigv4/canonical.h"
 #include "server/api/kit/rules.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/services/s3/api/lifecycle.h"
 #include "server/services/s3/api/listing.h"

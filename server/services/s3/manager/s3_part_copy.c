@@ -2,7 +2,7 @@
 
 #include <time.h>
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/services/s3/api/document.h"
 
 #define SOURCE "x-amz-copy-source-"

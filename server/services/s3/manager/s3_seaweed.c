@@ -2,9 +2,9 @@
  * that it has received so far are in `probes`. */
 #include "server/services/s3/manager/s3_seaweed.h"
 
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/sigv4/canonical.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/services/s3/api/document.h"
 
 #define VERSIONING_QUERY "?versioning="

@@ -8,11 +8,11 @@
 #include <strings.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/sigv4/signature.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/services/s3/api/api.h"
 #include "server/system/disk_secret.h"
 

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "base/list.h"
+#include "server/base/list.h"
 #include "server/manager/http/proxy/upstream.h"
 #include "server/net/web/fetch.h"
 

@@ -1,6 +1,6 @@
 #include "server/services/s3/manager/s3_web.h"
 
-#include "base/text.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/services/s3/api/cors.h"
 #include "server/services/s3/api/settings.h"

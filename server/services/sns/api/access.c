@@ -2,7 +2,7 @@
  * whose own policy also applies. */
 #include <string.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/services/sns/api/api.h"
 #include "server/services/sns/api/attributes.h"
 #include "server/services/sns/api/names.h"

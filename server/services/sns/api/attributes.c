@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/limits/sns.h"
 #include "server/api/kms/keys.h"
+#include "server/base/mem.h"
 #include "server/policy/policy.h"
 #include "server/services/sns/api/filter.h"
 #include "server/services/sqs/api/names.h"

@@ -2,10 +2,10 @@
  * them. */
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/sns.pb-c.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/services/sns/api/api.h"
 
 enum { TOKEN_BYTES = 32 };

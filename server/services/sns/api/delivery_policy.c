@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/json.h"
+#include "server/base/mem.h"
 
 enum { RETRIES_MAX = 100, DELAY_MAX_S = 3600, SECOND_MS = 1000 };
 

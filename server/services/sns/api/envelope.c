@@ -2,10 +2,10 @@
 
 #include <jansson.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/timestamp.h"
 #include "proto/codec/json.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/timestamp.h"
 
 char *envelope_text(const State__TopicMessage *message, const char *protocol)
 {

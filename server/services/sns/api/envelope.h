@@ -3,9 +3,9 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/sns_state.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "server/base/bytes.h"
 
 /* The envelope's members other than the message's own id, time and attributes. NULL fields are
  * omitted. All are borrowed. */

@@ -1,9 +1,9 @@
 /* SNS's part in the work of the core: the policies of topics, and the actions of alarms. */
-#include "server/api/hooks.h"
-#include "base/text.h"
 #include "proto/codec/problem.h"
+#include "server/api/hooks.h"
 #include "server/api/iam/unsupported.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/sns/api/alarms.h"
 #include "server/services/sns/api/api.h"
 #include "server/services/sns/api/attributes.h"

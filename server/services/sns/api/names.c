@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "server/api/text.h"
+#include "server/base/mem.h"
 
 #define NAME_CHARS ALPHANUMERIC "-_"
 #define ID_CHARS   "0123456789abcdef-"

@@ -2,10 +2,10 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/sns.h"
 #include "proto/sns.pb-c.h"
+#include "server/base/text.h"
 #include "server/services/sns/api/api.h"
 #include "server/services/sns/api/attributes.h"
 #include "server/services/sns/api/names.h"

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/state/tables.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/machine_checks/inspect.h"
 #include "server/services/sns/api/names.h"
 #include "server/services/sns/api/tables.h"

@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
-#include "base/timestamp.h"
 #include "proto/codec/json.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 #include "server/services/sns/api/attributes.h"
 #include "server/services/sns/api/envelope.h"
 #include "server/services/sns/api/names.h"

@@ -4,9 +4,9 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/sns_state.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/net/tls/authority.h"
 #include "server/services/sns/api/delivery_policy.h"
 

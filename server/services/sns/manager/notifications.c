@@ -7,11 +7,11 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/hex.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "server/api/operation.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/prometheus/exposition.h"
 #include "server/manager/outgoing/sender.h"

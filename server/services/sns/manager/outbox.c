@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/sorted.h"
-#include "base/utf8.h"
 #include "proto/codec/message.h"
 #include "proto/limits/sns.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/sorted.h"
+#include "server/base/utf8.h"
 #include "server/services/sns/api/attributes.h"
 #include "server/services/sns/api/filter.h"
 

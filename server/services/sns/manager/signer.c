@@ -2,7 +2,7 @@
  * signatures. */
 #include <string.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/http_internal.h"
 #include "server/services/sns/manager/notifications.h"

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/number.h"
 #include "proto/codec/message.h"
 #include "server/api/kms/keys.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/policy/policy.h"
 #include "server/services/sqs/api/errors.h"
 #include "server/services/sqs/api/names.h"

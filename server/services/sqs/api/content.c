@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/utf8.h"
+#include "server/base/utf8.h"
 #include "server/services/sqs/api/bounds.h"
 #include "server/services/sqs/api/errors.h"
 #include "server/services/sqs/api/send_write.h"

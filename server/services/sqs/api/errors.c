@@ -3,8 +3,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 #include "server/services/sqs/api/api.h"
 
 Command__Problem *queue_problem(const char *name, const char *format, ...)

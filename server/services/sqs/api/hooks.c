@@ -1,8 +1,8 @@
 /* Checks that Cais can evaluate the policies of queues (iam/unsupported.h). */
 #include "server/api/hooks.h"
-#include "base/text.h"
 #include "server/api/iam/unsupported.h"
 #include "server/api/text.h"
+#include "server/base/text.h"
 #include "server/services/sqs/api/api.h"
 #include "server/services/sqs/api/errors.h"
 #include "server/services/sqs/api/tables.h"

@@ -3,14 +3,14 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/crc32c.h"
-#include "base/endian.h"
-#include "base/hex.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "server/api/kit/page_token.h"
 #include "server/api/text.h"
+#include "server/base/bytes.h"
+#include "server/base/crc32c.h"
+#include "server/base/endian.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 #define NAME_CHARSET ALPHANUMERIC "-_"
 #define FIFO         ".fifo"

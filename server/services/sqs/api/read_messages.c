@@ -4,10 +4,10 @@
 #include <openssl/md5.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/hex.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/endian.h"
+#include "server/base/hex.h"
 #include "server/services/sqs/api/api.h"
 #include "server/services/sqs/api/content.h"
 #include "server/services/sqs/api/tables.h"

@@ -3,9 +3,9 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-#include "base/hex.h"
 #include "server/api/access.h"
 #include "server/api/text.h"
+#include "server/base/hex.h"
 #include "server/policy/policy.h"
 #include "server/services/sqs/api/apply.h"
 #include "server/services/sqs/api/content.h"

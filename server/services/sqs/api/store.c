@@ -1,6 +1,6 @@
 #include "server/services/sqs/api/store.h"
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 
 #define VISIBLE   STATE__QUEUE_MESSAGE__STATE__VISIBLE
 #define IN_FLIGHT STATE__QUEUE_MESSAGE__STATE__IN_FLIGHT

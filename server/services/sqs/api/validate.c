@@ -1,11 +1,11 @@
 /* Validation of SQS requests, and the fields that the receiving manager adds to them. */
 #include <string.h>
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
 #include "proto/limits/ecs.h"
 #include "proto/sqs.pb-c.h"
+#include "server/base/text.h"
 #include "server/services/sqs/api/api.h"
 #include "server/services/sqs/api/attributes.h"
 #include "server/services/sqs/api/content.h"

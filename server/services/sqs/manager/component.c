@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
 #include "server/api/state/apply.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/polls.h"
 #include "server/consensus/core/turn.h"
 #include "server/manager/core_loop.h"

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "storage/env/env.h"
 
 /* Append the lines. Callable from any thread. */

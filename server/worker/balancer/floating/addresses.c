@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/net/floating.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"

@@ -9,9 +9,9 @@
 #include <sys/pidfd.h>
 #include <sys/wait.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/program_path.h"
 #include "server/system/spawn.h"
 #include "server/worker/supervisor/process.h"

@@ -1,6 +1,6 @@
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
-#include "base/number.h"
-#include "base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -9,9 +9,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/program_path.h"
 #include "server/worker/balancer/haproxy/log_pipe.h"
 #include "server/worker/balancer/haproxy/master_request.h"

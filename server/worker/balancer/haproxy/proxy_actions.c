@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 

@@ -7,8 +7,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/bytes.h"
 
 #define WEIGHTS_FILE "weights.map"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"
 
 /* The values of one condition, any of which may match. */

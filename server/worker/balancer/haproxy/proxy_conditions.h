@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/bytes.h"
 
 /* Append one or more `acl` lines of the same name for each of the rule's conditions. The ACLs of
  * rule N are named "rN.0", "rN.1" and so on. A condition that no request can satisfy also gets an

@@ -17,7 +17,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
 
 #define CUT_SCRIPT_FILE  "cut.lua"

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append a string as one word. */
 void word_append(struct buffer *out, const char *text);

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/haproxy/proxy_log.h"
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/mem.h"
+#include "server/base/hex.h"
+#include "server/base/mem.h"
 #include "server/worker/balancer/haproxy/master_request.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/haproxy/proxy_cut.h"

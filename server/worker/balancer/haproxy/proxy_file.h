@@ -17,8 +17,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/worker/balancer/slots.h"
 
 enum {

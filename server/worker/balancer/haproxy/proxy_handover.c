@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 
 /* Another thread may set `stopping` at any time, so a variable records the decision. Testing

@@ -7,8 +7,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/bytes.h"
 
 /* Return the name of the listener's socket in the node's directory. The caller frees it. */
 char *handover_socket_name(const Balancer__Listener *listener);

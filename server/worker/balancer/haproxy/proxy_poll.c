@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/balancer/haproxy/master_request.h"
 
 enum { OLD_TIMEOUT_MS = 200 };

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/number.h"
+#include "server/base/number.h"
 
 const char *setting_text(Elbv2__Attribute *const *attributes, size_t count, const char *key)
 {

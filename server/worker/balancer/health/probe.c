@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/net/local.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/health/probe_text.h"

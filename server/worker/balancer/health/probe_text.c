@@ -5,8 +5,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/health/matcher.h"
 

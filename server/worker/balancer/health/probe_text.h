@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/balancer/health/probe.h"
 
 /* Append the bytes to send, which may be none. */

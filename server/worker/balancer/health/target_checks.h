@@ -5,8 +5,8 @@
 
 #include <uv.h>
 
-#include "base/scope.h"
 #include "proto/balancer.pb-c.h"
+#include "server/base/scope.h"
 #include "server/worker/balancer/health/verdict.h"
 
 struct target_checks;

@@ -7,9 +7,9 @@
 #include <search.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/worker/balancer/source.h"
 #include "server/worker/balancer/udp/plan.h"
 #include "server/worker/balancer/udp/udp_relay_internal.h"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/rng.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 
 /* ---- lookups */
 

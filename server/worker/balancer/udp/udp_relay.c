@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/worker/balancer/udp/plan.h"
 #include "server/worker/balancer/udp/udp_relay_internal.h"
 #include "storage/files/file.h"

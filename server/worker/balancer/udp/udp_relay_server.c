@@ -6,11 +6,11 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 
-#include "base/base64.h"
-#include "base/mem.h"
-#include "base/must.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
+#include "server/base/base64.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/descriptors.h"
 #include "storage/files/file.h"
 

@@ -10,9 +10,9 @@
 #include <sys/param.h>
 #include <time.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/rng.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 #include "server/system/clock.h"
 #include "server/worker/network/routes/netlink.h"
 

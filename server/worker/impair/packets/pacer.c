@@ -9,9 +9,9 @@
 #include <sys/param.h>
 #include <sys/prctl.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/low_latency.h"
 #include "storage/files/file.h"
 

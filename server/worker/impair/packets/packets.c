@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/rng.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
 #include "server/worker/impair/packets/pacer.h"
 #include "server/worker/impair/packets/sorter.h"
 #include "server/worker/network/network_namespace.h"

@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 enum {
     PACKETS_RULES_MAX = 8192,

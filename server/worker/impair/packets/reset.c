@@ -5,9 +5,9 @@
 #include <limits.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/number.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
+#include "server/base/number.h"
 #include "server/worker/impair/packets/packets.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/network_sockets.h"

@@ -15,9 +15,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/bytes.h"
-#include "base/err.h"
-#include "base/mem.h"
+#include "server/base/bytes.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/impair/packets/expressions.h"
 
 enum {

@@ -13,8 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "proto/worker.pb-c.h"
+#include "server/base/bytes.h"
 
 enum {
     CONNECT_PORT = 51681, /* Next to the ports in network_namespace.h. */

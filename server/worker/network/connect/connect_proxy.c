@@ -15,10 +15,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/service_connect.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/haproxy/proxy.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"

@@ -9,11 +9,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/bytes.h"
-#include "base/mem.h"
-#include "base/number.h"
 #include "proto/codec/message.h"
 #include "proto/task/service_connect.h"
+#include "server/base/bytes.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/system/clock.h"
 #include "server/worker/network/connect/connect_proxy.h"
 #include "storage/files/file.h"

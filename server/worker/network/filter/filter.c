@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_merge.h"
 #include "proto/task/task_network.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/network/filter/filter_files.h"
 #include "server/worker/network/filter/filter_kernel.h"

@@ -15,9 +15,9 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/network.pb-c.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/worker/network/network_record.h"
 
 enum filter_outcome {

@@ -13,9 +13,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/program.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_draft.h"

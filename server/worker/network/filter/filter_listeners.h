@@ -9,8 +9,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/network.pb-c.h"
+#include "server/base/bytes.h"
 
 /* Return whether the worker in `dir` filters listeners at all. */
 bool filter_has_listeners(const char *dir);

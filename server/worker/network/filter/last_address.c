@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/network/cidr.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/file.h"
 

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 enum {
     ELEMENT_BYTES = 256,

@@ -11,8 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/bytes.h"
 
 enum ruleset_family {
     FAMILY_INET,

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/task_network.h"
+#include "server/base/mem.h"
 #include "server/worker/network/connect/connect_config.h"
 
 void map_tasks_add(struct map_tasks *tasks, const Worker__Assignment *assignment,

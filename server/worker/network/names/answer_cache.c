@@ -3,8 +3,8 @@
 #include <ldns/ldns.h>
 #include <search.h>
 
-#include "base/list.h"
-#include "base/mem.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 
 struct cache_entry {
     /* Must be first, so that the tree can be searched with a question. */

@@ -1,7 +1,7 @@
 #include "server/worker/network/names/cluster_names.h"
 
-#include "base/list.h"
-#include "base/mem.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 #include "server/worker/network/names/answer_cache.h"
 #include "server/worker/network/names/dns_reply.h"
 

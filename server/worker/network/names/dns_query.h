@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
 #include "proto/network/dns_view.h"
+#include "server/base/bytes.h"
 
 enum {
     DNS_HEADER_BYTES = 12,

@@ -2,7 +2,7 @@
 
 #include <ldns/ldns.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 enum {
     PLAIN_DATAGRAM_BYTES = 512,

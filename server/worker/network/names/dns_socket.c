@@ -4,8 +4,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/worker/network/names/dns_query.h"
 
 enum {

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 struct dns_socket;
 

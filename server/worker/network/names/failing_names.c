@@ -4,9 +4,9 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/network/names/short_names.h"
 #include "server/worker/runtime/task_dir.h"
 #include "storage/files/directory.h"

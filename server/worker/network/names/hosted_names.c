@@ -2,9 +2,9 @@
 
 #include <ldns/ldns.h>
 
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/worker/network/names/dns_reply.h"
 #include "server/worker/network/names/forwarding.h"
 

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/network.pb-c.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/network/names/dns_query.h"
 

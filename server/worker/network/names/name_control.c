@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/net/local.h"
 #include "storage/files/file.h"
 

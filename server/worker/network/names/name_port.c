@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/system/log.h"
 #include "server/worker/network/names/dns_socket.h"
 #include "server/worker/network/network_namespace.h"

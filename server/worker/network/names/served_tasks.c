@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "proto/task/task_network.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/network_record.h"
 #include "storage/files/directory.h"

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "base/list.h"
+#include "server/base/list.h"
 #include "server/system/log.h"
 #include "server/worker/network/names/name_port.h"
 

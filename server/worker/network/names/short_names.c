@@ -3,8 +3,8 @@
 #include <ldns/ldns.h>
 #include <strings.h>
 
-#include "base/list.h"
-#include "base/mem.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 #include "server/worker/network/names/dns_reply.h"
 
 struct short_lookup {

@@ -5,8 +5,8 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/worker/network/network_subnet.h"
 
 /* Append the nft commands that create or replace the table, and those that refill its sets. `apis`

@@ -8,10 +8,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/crc32c.h"
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/crc32c.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/worker/network/network_conntrack.h"
 #include "server/worker/network/network_ports.h"
 #include "server/worker/runtime/ports.h"

@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
-#include "base/scope.h"
 #include "proto/supervise.pb-c.h"
+#include "server/base/scope.h"
 
 /* Validate the value of --public-addresses for a worker at `worker_address`. Return NULL, or an
  * error message that the caller frees. */

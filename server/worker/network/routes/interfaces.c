@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 enum {
     LOOPBACK = 1, /* Index of the loopback interface in every namespace. */

@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/network/routes/route_plan.h"
 

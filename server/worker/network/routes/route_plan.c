@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/network/map_merge.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
 #include "server/worker/network/filter/filter_rules.h"
 
 enum {

@@ -7,10 +7,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/network.pb-c.h"
 #include "proto/network/peer_route.h"
 #include "proto/network/subnet_set.h"
+#include "server/base/scope.h"
 #include "server/worker/network/routes/interfaces.h"
 
 /* The IPv4 addresses at which a host is reached: its worker's address, and those of listeners that

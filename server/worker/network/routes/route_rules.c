@@ -2,7 +2,7 @@
 
 #include <linux/netfilter.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/worker/network/nft.h"
 #include "server/worker/network/routes/routing.h"
 

@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/network/routes/route_plan.h"
 

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/system/log.h"
 #include "server/worker/network/filter/filter_rules.h"
 #include "server/worker/network/loopback.h"

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
+#include "server/base/endian.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 
 enum {
     PROTOCOL = 202,

@@ -6,7 +6,7 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 
 struct search {
     const struct virtual_client *client;

@@ -5,8 +5,8 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
 #include "proto/network.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/worker/network/silence/silent_machines.h"
 
 #define VIRTUAL_TABLE "cais-virtual"

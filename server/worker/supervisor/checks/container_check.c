@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 
 enum { CHECK_END_MS = 500 }; /* From killing a check's children until the check itself is killed. */

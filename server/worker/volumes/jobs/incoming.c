@@ -7,8 +7,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/limited_volume.h"
 #include "server/worker/volumes/pool_volume.h"

@@ -5,9 +5,9 @@
 #include <inttypes.h>
 #include <sys/file.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/number.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"

@@ -18,9 +18,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
 #include "proto/limits/volumes.h"
 #include "proto/task/volume_name.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/supervisor/process.h"
 #include "server/worker/volumes/encrypted_disk.h"

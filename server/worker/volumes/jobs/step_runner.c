@@ -8,11 +8,11 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#include "base/err.h"
-#include "base/list.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/task/volume_name.h"
+#include "server/base/err.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/system/spawn.h"

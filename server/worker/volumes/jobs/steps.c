@@ -3,7 +3,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/system/log.h"
 #include "server/system/program_path.h"
 #include "server/worker/volumes/file_systems.h"

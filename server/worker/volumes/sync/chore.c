@@ -8,7 +8,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
-#include "base/err.h"
+#include "server/base/err.h"
 #include "server/system/spawn.h"
 #include "storage/files/file.h"
 

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/system/spawn.h"

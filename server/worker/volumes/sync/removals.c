@@ -7,12 +7,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "proto/limits/volumes.h"
 #include "proto/task/volume_name.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/log.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/sync/local_users.h"

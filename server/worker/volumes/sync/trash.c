@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "base/list.h"
-#include "base/mem.h"
+#include "server/base/list.h"
+#include "server/base/mem.h"
 #include "server/system/log.h"
 #include "server/system/spawn.h"
 #include "server/worker/runtime/tree.h"

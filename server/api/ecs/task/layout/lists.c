@@ -2,8 +2,8 @@
 
 #include <errno.h>
 
-#include "base/err.h"
 #include "server/api/ecs/task/leased.h"
+#include "server/base/err.h"
 #include "storage/short_number.h"
 
 /* These are part of the stored format. */

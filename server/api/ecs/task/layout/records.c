@@ -2,12 +2,12 @@
 
 #include <errno.h>
 
-#include "base/err.h"
-#include "base/hex.h"
 #include "proto/codec/arena.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/state/tables_write.h"
+#include "server/base/err.h"
+#include "server/base/hex.h"
 #include "storage/short_number.h"
 
 const struct record_table ecs_task_table = {.id = TABLE_TASK, &state__task__descriptor};

@@ -1,7 +1,7 @@
 /* InvokeTargets: applies the leader's commands that route events and finish invocations. */
 #include <string.h>
 
-#include "base/rng.h"
+#include "server/base/rng.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/delivery/backlog_write.h"
 #include "server/services/events/api/delivery/send.h"

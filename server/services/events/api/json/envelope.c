@@ -4,11 +4,11 @@
 #include <openssl/sha.h>
 #include <string.h>
 
-#include "base/endian.h"
-#include "base/mem.h"
-#include "base/rng.h"
-#include "base/timestamp.h"
 #include "proto/codec/json.h"
+#include "server/base/endian.h"
+#include "server/base/mem.h"
+#include "server/base/rng.h"
+#include "server/base/timestamp.h"
 #include "server/services/events/api/names.h"
 
 static void print_member(const char *before, const char *text, struct buffer *out)

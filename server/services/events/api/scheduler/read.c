@@ -1,8 +1,8 @@
 /* Renders the operations that read schedules and their groups. */
 
-#include "base/text.h"
 #include "proto/codec/message.h"
 #include "server/api/kit/paging.h"
+#include "server/base/text.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/scheduler/api.h"
 #include "server/services/events/api/tables.h"

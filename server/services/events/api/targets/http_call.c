@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/base64.h"
 #include "server/api/render.h"
+#include "server/base/base64.h"
 #include "server/services/events/api/json/document.h"
 #include "server/services/events/api/names.h"
 

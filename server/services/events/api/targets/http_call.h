@@ -3,9 +3,9 @@
  */
 #pragma once
 
-#include "base/bytes.h"
 #include "proto/events_state.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "server/base/bytes.h"
 
 struct http_call {
     struct buffer url;

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/timestamp.h"
 #include "proto/codec/json.h"
+#include "server/base/mem.h"
+#include "server/base/timestamp.h"
 #include "server/services/events/api/json/document.h"
 #include "server/services/events/api/names.h"
 

@@ -3,11 +3,11 @@
  */
 #pragma once
 
-#include "base/scope.h"
 #include "proto/events.pb-c.h"
 #include "proto/scheduler.pb-c.h"
 #include "server/api/kit/rules.h"
 #include "server/api/validate_check.h"
+#include "server/base/scope.h"
 
 enum target_kind {
     TARGET_UNKNOWN,

@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
 #include "proto/codec/message.h"
 #include "proto/network.pb-c.h"
 #include "proto/network/cidr.h"
 #include "proto/network/map_merge.h"
 #include "server/api/ec2/map/map.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/services/fis/api/parameters.h"
 #include "storage/record.h"
 

@@ -1,6 +1,5 @@
 #include "server/services/fis/api/plan/plan.h"
 
-#include "base/rng.h"
 #include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
@@ -8,6 +7,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/render.h"
 #include "server/api/state/zones.h"
+#include "server/base/rng.h"
 #include "server/services/fis/api/names.h"
 #include "server/services/fis/api/plan/candidates.h"
 #include "server/services/fis/api/plan/visibility.h"

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/timestamp.h"
 #include "proto/codec/json.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/logs/names.h"
+#include "server/base/timestamp.h"
 
 enum {
     QUEUED_BYTES_MAX =

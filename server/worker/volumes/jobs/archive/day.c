@@ -1,8 +1,8 @@
 #include "server/worker/volumes/jobs/archive/day.h"
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "base/timestamp.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 
 char *archive_tag_option(const Operator__VolumeBackupPlan *plan)
 {

@@ -7,12 +7,12 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "base/timestamp.h"
 #include "proto/codec/message.h"
 #include "proto/limits/volumes.h"
 #include "proto/task/archive_mark.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 #include "server/system/clock.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/jobs/archive/day.h"

@@ -2,9 +2,9 @@
 
 #include <jansson.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/task/repository.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 
 #define SPACE    " \t\r\n"
 #define PASSWORD "RESTIC_PASSWORD"

@@ -6,9 +6,9 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/number.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/number.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 #include "server/system/procfs.h"
 #include "server/system/program.h"

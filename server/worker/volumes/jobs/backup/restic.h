@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/volumes/jobs/backup/environment.h"
 #include "server/worker/volumes/jobs/step.h"
 

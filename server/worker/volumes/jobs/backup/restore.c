@@ -8,9 +8,9 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "base/mem.h"
-#include "base/text.h"
-#include "base/timestamp.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
+#include "server/base/timestamp.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/backup/restic.h"

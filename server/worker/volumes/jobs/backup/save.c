@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/text.h"
 #include "proto/limits/volumes.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/log.h"
 #include "server/worker/volumes/jobs/archive/archiver.h"
 #include "server/worker/volumes/jobs/backup/backup.h"

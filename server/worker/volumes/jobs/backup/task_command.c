@@ -4,8 +4,8 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/log.h"
 #include "server/system/program.h"
 #include "server/system/spawn.h"

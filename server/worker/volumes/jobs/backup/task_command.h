@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 #include "server/worker/volumes/jobs/step.h"
 
 enum { TASK_COMMAND_TIMEOUT_MS = 10 * 60 * 1000 };

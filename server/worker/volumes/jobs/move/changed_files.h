@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Initialize it with zeroes. The lists have NUL-terminated paths that start with "./". */
 struct changed_files {

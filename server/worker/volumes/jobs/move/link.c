@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/mem.h"
+#include "server/base/mem.h"
 #include "server/net/address.h"
 #include "server/net/tcp.h"
 #include "server/net/tls/tls.h"

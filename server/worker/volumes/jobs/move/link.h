@@ -8,9 +8,9 @@
 
 #include <stdint.h>
 
-#include "base/scope.h"
 #include "proto/limits/ports.h"
 #include "proto/volume_step.pb-c.h"
+#include "server/base/scope.h"
 
 struct link;
 

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "base/mem.h"
-#include "base/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 #include "server/system/program.h"
 #include "server/worker/volumes/jobs/incoming.h"

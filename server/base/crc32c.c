@@ -1,4 +1,4 @@
-#include "base/crc32c.h"
+#include "server/base/crc32c.h"
 
 /* Process one nibble per step, which keeps the table small enough to read and to stay in the cache.
  * Each entry is the remainder of its index under the reflected polynomial 0x82f63b78. */

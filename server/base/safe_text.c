@@ -1,12 +1,12 @@
-#include "base/safe_text.h"
+#include "server/base/safe_text.h"
 
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/utf8.h"
+#include "server/base/mem.h"
+#include "server/base/utf8.h"
 
 static uint32_t decode(const unsigned char *at, size_t len)
 {

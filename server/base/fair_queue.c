@@ -1,4 +1,4 @@
-#include "base/fair_queue.h"
+#include "server/base/fair_queue.h"
 
 static struct fair_item *item_at(struct list *link)
 {

@@ -1,4 +1,4 @@
-#include "base/timestamp.h"
+#include "server/base/timestamp.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/date.h"
+#include "server/base/date.h"
 
 #define DAY_MS INT64_C(86400000)
 

@@ -1,4 +1,4 @@
-#include "base/mem.h"
+#include "server/base/mem.h"
 
 #include <stdarg.h>
 #include <stdint.h>
@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/format.h"
-#include "base/must.h"
+#include "server/base/format.h"
+#include "server/base/must.h"
 
 /* Set before abort(), because the signal handler has no other way to know. */
 static _Thread_local bool is_out_of_memory;

@@ -1,4 +1,4 @@
-#include "base/must.h"
+#include "server/base/must.h"
 
 #include <stdio.h>
 #include <stdlib.h>

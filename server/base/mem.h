@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 #define mem_new(type)          ((type *)mem_zeroed(1, sizeof(type)))
 #define mem_new_array(type, n) ((type *)mem_zeroed((n), sizeof(type)))

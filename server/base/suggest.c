@@ -1,4 +1,4 @@
-#include "base/suggest.h"
+#include "server/base/suggest.h"
 
 #include <ctype.h>
 #include <stdbool.h>

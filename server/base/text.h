@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* False if `text` is NULL. */
 static inline bool text_equals(const char *text, const char *expected)

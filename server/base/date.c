@@ -1,4 +1,4 @@
-#include "base/date.h"
+#include "server/base/date.h"
 
 enum {
     /* Days from 0000-03-01 to 1970-01-01. Years start in March here, so the leap day comes last. */

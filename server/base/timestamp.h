@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append a time, in milliseconds since 1970; ms >= 0. */
 void timestamp_print(int64_t ms, struct buffer *out);

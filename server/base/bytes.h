@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/scope.h"
+#include "server/base/scope.h"
 
 /* Bytes owned by someone else; the function that returns them says how long they live. */
 struct bytes {

@@ -1,4 +1,4 @@
-#include "base/number.h"
+#include "server/base/number.h"
 
 #include <ctype.h>
 #include <errno.h>

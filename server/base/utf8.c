@@ -1,4 +1,4 @@
-#include "base/utf8.h"
+#include "server/base/utf8.h"
 
 size_t utf8_sequence(const unsigned char *at)
 {

@@ -1,12 +1,12 @@
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/format.h"
-#include "base/mem.h"
-#include "base/must.h"
+#include "server/base/format.h"
+#include "server/base/mem.h"
+#include "server/base/must.h"
 
 enum { BUFFER_INITIAL_BYTES = 256 };
 

@@ -1,11 +1,11 @@
-#include "base/rng.h"
+#include "server/base/rng.h"
 
 #include <endian.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/hex.h"
-#include "base/must.h"
+#include "server/base/hex.h"
+#include "server/base/must.h"
 
 /* splitmix64: derives a good state from any seed, including 0. */
 static uint64_t splitmix64(uint64_t *seed)

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/list.h"
+#include "server/base/list.h"
 
 enum { FAIR_ITEM_BYTES = 512 }; /* Fixed cost of a request, added to its own size. */
 

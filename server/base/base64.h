@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "base/bytes.h"
+#include "server/base/bytes.h"
 
 /* Append the base64 encoding of the bytes. */
 void base64_append(struct bytes bytes, struct buffer *out);

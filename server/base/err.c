@@ -1,16 +1,16 @@
-#include "base/err.h"
+#include "server/base/err.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 
 static _Thread_local char trace[512];
 
 /* Return the path relative to the source tree. */
 static const char *relative_path(const char *file)
 {
-    size_t root_len = strlen(__FILE__) - strlen("base/err.c");
+    size_t root_len = strlen(__FILE__) - strlen("server/base/err.c");
 
     return strncmp(file, __FILE__, root_len) == 0 ? file + root_len : file;
 }

@@ -1,10 +1,10 @@
-#include "base/format.h"
+#include "server/base/format.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "base/must.h"
+#include "server/base/must.h"
 
 struct output {
     char *base;

@@ -1,4 +1,4 @@
-#include "base/hex.h"
+#include "server/base/hex.h"
 
 static const char digits[] = "0123456789abcdef";
 
