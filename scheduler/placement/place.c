@@ -3,11 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/efs/efs_volume.h"
 #include "proto/level/agent_version.h"
-#include "proto/task/channel.h"
-#include "proto/task/service_connect.h"
-#include "proto/task/task_network.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/placement/home.h"
@@ -18,6 +14,10 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/channel.h"
+#include "server/model/task/service_connect.h"
+#include "server/model/task/task_network.h"
 
 static const char no_capacity[] =
     "Capacity is unavailable at this time. Please try again later or in a different availability "

@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "proto/cluster_query/query.h"
 #include "scheduler/view/view_internal.h"
 #include "scheduler/view/worker_class.h"
 #include "server/base/mem.h"
+#include "server/model/cluster_query/query.h"
 
 enum verdict { UNKNOWN, ALLOWED, REFUSED };
 

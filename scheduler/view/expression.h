@@ -1,5 +1,5 @@
 /*
- * Cluster query expressions (proto/cluster_query/query.h) in placement constraints.
+ * Cluster query expressions (server/model/cluster_query/query.h) in placement constraints.
  *
  * Equal strings are parsed once, and the result for each worker class is cached. Expressions that
  * use more than attributes are evaluated for each worker every time.

@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "proto/task/service_tags.h"
 #include "scheduler/service/tied.h"
 #include "scheduler/view/in_flight.h"
 #include "server/base/mem.h"
+#include "server/model/task/service_tags.h"
 
 static uint64_t due_ms(const struct task *task)
 {

@@ -15,11 +15,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/cluster_query/query.h"
-#include "proto/task/service_tags.h"
 #include "scheduler/service/rolling_update.h"
 #include "scheduler/service/traffic_shift.h"
 #include "server/base/scope.h"
+#include "server/model/cluster_query/query.h"
+#include "server/model/task/service_tags.h"
 
 struct view;
 
@@ -92,8 +92,8 @@ struct view_strategy {
 };
 
 /* Placement constraints and strategies. Expressions are in the cluster query language
- * (proto/cluster_query/query.h); an invalid one allows no worker. All zeroes: any worker, in ECS's
- * default order. */
+ * (server/model/cluster_query/query.h); an invalid one allows no worker. All zeroes: any worker, in
+ * ECS's default order. */
 struct view_rules {
     bool distinct;              /* distinctInstance: one task of the group on a worker. */
     bool stateful;              /* Needs an agent that supports members and leases. */

@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "proto/task/member.h"
 #include "scheduler/view/view_internal.h"
 #include "server/base/mem.h"
+#include "server/model/task/member.h"
 
 /* The caller frees the result. */
 static char *key_of(uint64_t cluster_seq, const char *name, const char *member)

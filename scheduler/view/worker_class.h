@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "proto/cluster_query/query.h"
 #include "scheduler/view/view_internal.h"
+#include "server/model/cluster_query/query.h"
 
 struct worker_class {
     uint32_t index; /* Index into view->worker_classes; reused after the class is freed. */

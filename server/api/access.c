@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
@@ -15,6 +14,7 @@
 #include "server/base/format.h"
 #include "server/base/mem.h"
 #include "server/base/timestamp.h"
+#include "server/model/arn/arn.h"
 #include "server/policy/keys.h"
 
 void access_fini(struct access *access)

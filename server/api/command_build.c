@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/secret.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/task/secret.h"
 
 /* Return the address of a request's clientToken field, or NULL if it has none. */
 static char **token_of(ProtobufCMessage *request)

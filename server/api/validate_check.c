@@ -4,17 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
-#include "proto/task/listen_variables.h"
 #include "server/api/ecs/task/task_tags.h"
 #include "server/api/kit/tag_list.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/listen_variables.h"
 
 void check_refuse(struct check *check, Command__ErrorCode code, const char *format, ...)
 {

@@ -12,7 +12,6 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "proto/task/aws_times.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
@@ -27,6 +26,7 @@
 #include "server/lab/lab_dir.h"
 #include "server/lab/launch.h"
 #include "server/lab/status.h"
+#include "server/model/task/aws_times.h"
 #include "server/net/local.h"
 #include "server/system/flags.h"
 

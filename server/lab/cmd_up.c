@@ -14,7 +14,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "proto/task/aws_times.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
@@ -35,6 +34,7 @@
 #include "server/lab/network/nodes/acceptor.h"
 #include "server/lab/network/processes/tap.h"
 #include "server/lab/ready.h"
+#include "server/model/task/aws_times.h"
 #include "server/system/clock.h"
 #include "server/system/flags.h"
 #include "server/system/shell_word.h"

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/aws_times.h"
-#include "proto/task/provider.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
+#include "server/model/task/aws_times.h"
+#include "server/model/task/provider.h"
 #include "server/worker/volumes/encrypted_disk.h"
 
 enum {

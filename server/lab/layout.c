@@ -8,13 +8,13 @@
 #include <string.h>
 
 #include "proto/limits/consensus.h"
-#include "proto/task/aws_times.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/lab/network/conditions/latencies.h"
+#include "server/model/task/aws_times.h"
 
 enum { REAL_MANAGER = 1, REAL_WORKER = 2, PROXY = 100, BALANCER = 110, BALANCER_NETS = 100 };
 enum { DEFAULT_PORT = 4510, PORT_STEP = 5 }; /* Labs that run side by side use different ports. */

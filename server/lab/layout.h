@@ -131,9 +131,10 @@ void layout_free(struct layout *layout);
 struct sockaddr_in layout_real(const struct layout *layout, size_t node, unsigned port);
 struct sockaddr_in layout_proxy(const struct layout *layout, size_t node, unsigned port);
 
-/* Return the addresses at which a worker serves load balancers (proto/balancing/node_addresses.h),
- * or NULL if it serves none. The first ordinary worker of each zone serves them. They all share one
- * more address, which is 127.0.0.1 for a lab on the default port. The caller frees the result. */
+/* Return the addresses at which a worker serves load balancers
+ * (server/model/balancing/node_addresses.h), or NULL if it serves none. The first ordinary worker
+ * of each zone serves them. They all share one more address, which is 127.0.0.1 for a lab on the
+ * default port. The caller frees the result. */
 char *layout_balancer(const struct layout *layout, size_t node);
 
 /* Find a node by name or by its own address. May return LAYOUT_UNKNOWN. */

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/number.h"
@@ -19,6 +18,7 @@
 #include "server/lab/faults/kinds/kinds.h"
 #include "server/lab/spares.h"
 #include "server/lab/status.h"
+#include "server/model/arn/arn.h"
 #include "server/system/log.h"
 
 enum { ARGS_MAX = 6, DELAY_MAX_MS = 60 * 1000 };

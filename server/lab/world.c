@@ -1,7 +1,7 @@
 #include "server/lab/world.h"
 
-#include "proto/task/aws_times.h"
 #include "server/base/mem.h"
+#include "server/model/task/aws_times.h"
 
 const char *world_name(unsigned aws_speed)
 {

@@ -2,10 +2,10 @@
 
 #include <fnmatch.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
 
 enum { JUMP_DEPTH_MAX = 16, RULES_EVALUATED_MAX = 100000 };
 

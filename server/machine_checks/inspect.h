@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "proto/doctor/ports.h"
 #include "server/base/bytes.h"
+#include "server/model/doctor/ports.h"
 
 /* Check whether the machine's input chains accept the `inbound` ports. */
 void inspect_firewall(Operator__Inspection *inspection);

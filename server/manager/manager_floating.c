@@ -5,13 +5,13 @@
 #include <errno.h>
 
 #include "proto/limits/addresses.h"
-#include "proto/network/cidr.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/base/must.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/dns/dns_server.h"
 #include "server/manager/http/http_server.h"
 #include "server/manager/manager_internal.h"
+#include "server/model/network/cidr.h"
 #include "server/net/floating.h"
 #include "server/system/log.h"
 #include "storage/files/file.h"

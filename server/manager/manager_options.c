@@ -3,17 +3,17 @@
 #include <argp.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/efs/efs_volume.h"
 #include "proto/level/level.h"
 #include "proto/limits/consensus.h"
-#include "proto/task/aws_times.h"
-#include "proto/task/repository.h"
 #include "server/api/operator/settings/catalog.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
 #include "server/consensus/core/core.h"
+#include "server/model/arn/arn.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/aws_times.h"
+#include "server/model/task/repository.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"
 #include "server/system/settings.h"

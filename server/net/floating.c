@@ -8,8 +8,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/err.h"
+#include "server/model/network/cidr.h"
 
 enum { BACKLOG = 512, OFFER_BACKLOG = 8, USABLE = IFF_RUNNING | IFF_MULTICAST };
 

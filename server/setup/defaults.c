@@ -10,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/task/host_access.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/cli/find_manager.h"
 #include "server/manager/manager_options.h"
+#include "server/model/task/host_access.h"
 #include "server/net/address.h"
 #include "server/setup/files.h"
 #include "server/system/settings.h"

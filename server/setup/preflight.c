@@ -1,12 +1,12 @@
 #include "server/setup/preflight.h"
 
-#include "proto/balancing/node_addresses.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/cli/doctor/diagnosis.h"
 #include "server/machine_checks/inspect.h"
 #include "server/manager/manager_options.h"
+#include "server/model/balancing/node_addresses.h"
 #include "server/worker/network/routes/overlay.h"
 #include "server/worker/runtime/task_dir.h"
 

@@ -5,13 +5,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/manager/manager_options.h"
+#include "server/model/arn/arn.h"
 #include "server/setup/config_file.h"
 #include "server/setup/defaults.h"
 #include "server/system/flags.h"

@@ -8,13 +8,13 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "proto/task/task_network.h"
 #include "server/base/hex.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
+#include "server/model/task/task_network.h"
 #include "server/setup/defaults.h"
 #include "server/setup/files.h"
 #include "server/setup/invitation.h"

@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/doctor/findings.h"
 #include "server/base/bytes.h"
+#include "server/model/doctor/findings.h"
 
 /* Recommended free disk space; with less, images and logs may not fit. */
 enum { CHECK_DISK_MIB = 2048 };

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/provider.h"
-#include "proto/task/quantity.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/encryption/encryption.h"
 #include "server/encryption/key_change.h"
+#include "server/model/task/provider.h"
+#include "server/model/task/quantity.h"
 #include "server/net/address.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"

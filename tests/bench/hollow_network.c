@@ -3,15 +3,15 @@
 #include <search.h>
 
 #include "proto/balancer.pb-c.h"
-#include "proto/balancing/node_addresses.h"
 #include "proto/codec/message.h"
 #include "proto/codec/outline.h"
-#include "proto/network/map_merge.h"
-#include "proto/network/map_needs.h"
-#include "proto/network/subnet_set.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/sorted.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/network/map_needs.h"
+#include "server/model/network/subnet_set.h"
 #include "server/worker/session/watch_client.h"
 
 enum {

@@ -10,12 +10,12 @@
 #include <strings.h>
 #include <time.h>
 
-#include "proto/sigv4/signature.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/net/address.h"
 #include "server/net/stream.h"
+#include "server/sigv4/signature.h"
 #include "tests/bench/load.h"
 
 enum { RESPONSE_MAX = 4 << 20, FAILURE_CHARS = 400, DAY_CHARS = 8 };

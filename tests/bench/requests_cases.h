@@ -5,11 +5,11 @@
  */
 #pragma once
 
-#include "proto/task/task_network.h"
 #include "server/api/acm/order.h"
 #include "server/api/acm/tables.h"
 #include "server/api/elbv2/listener/forward_share.h"
 #include "server/api/kit/tables_write.h"
+#include "server/model/task/task_network.h"
 #include "tests/bench/requests_world.h"
 
 #define NO_BOUNDARY  "'permissions_boundary':null"

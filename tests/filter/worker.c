@@ -17,9 +17,9 @@
 
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
-#include "proto/network/map_merge.h"
-#include "proto/network/map_needs.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/network/map_needs.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/network.h"
 #include "server/worker/runtime/task_dir.h"

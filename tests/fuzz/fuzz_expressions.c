@@ -3,13 +3,13 @@
 #include <math.h>
 
 #include "proto/codec/pattern.h"
-#include "proto/cron/schedule.h"
-#include "proto/logs/log_events.h"
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "server/api/cloudwatch/math.h"
 #include "server/api/cloudwatch/statistic.h"
 #include "server/api/logs/metric_filter.h"
 #include "server/api/logs/pattern.h"
+#include "server/cron/schedule.h"
+#include "server/model/logs/log_events.h"
 #include "server/services/events/api/json/document.h"
 #include "server/services/events/api/json/pattern.h"
 #include "server/services/events/api/targets/input.h"

@@ -4,10 +4,10 @@
 #include <openssl/evp.h>
 #include <sys/stat.h>
 
-#include "proto/cron/time_zone.h"
 #include "server/base/crc32c.h"
 #include "server/base/endian.h"
 #include "server/cli/connection/aws_profile.h"
+#include "server/cron/time_zone.h"
 #include "server/manager/quarantine.h"
 #include "server/services/s3/manager/s3_store.h"
 #include "server/setup/config_file.h"

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/cluster_query/query.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/cluster_query/query.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/secret.h"
 #include "server/base/base64.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/task/secret.h"
 
 static void must_round_trip(const char *text)
 {

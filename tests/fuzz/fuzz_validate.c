@@ -8,8 +8,8 @@
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/ecs.pb-c.h"
-#include "proto/task/task_definition.h"
 #include "server/base/must.h"
+#include "server/model/task/task_definition.h"
 #include "tests/fuzz/operations.h"
 
 static void measure(Ecs__RegisterTaskDefinitionRequest *spec)

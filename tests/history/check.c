@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/history/linear.h"
 #include "server/base/mem.h"
+#include "server/linearizability/linear.h"
 
 enum { STEPS_MAX = 20000000 };
 

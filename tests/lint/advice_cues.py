@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterator
 
 LIST = "tests/lint/advice.txt"
-SOURCES = ("server/", "base/", "proto/", "scheduler/", "storage/")
+SOURCES = ("server/", "proto/", "scheduler/", "storage/")
 STRING = r'"((?:\\.|[^"\\\n])*)"'
 MACRO = r"[A-Z]\w+"
 # Comments and characters are matched so that their quotes start no string.

@@ -9,7 +9,7 @@ import pathlib
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "cmake"))
+sys.path.insert(0, str(ROOT / "deploy/cmake"))
 from levels import RELEASED, Released, Schema
 
 

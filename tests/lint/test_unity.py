@@ -6,7 +6,7 @@ import sys
 import tempfile
 import unittest
 
-CMAKE = pathlib.Path(__file__).resolve().parents[2] / "cmake"
+CMAKE = pathlib.Path(__file__).resolve().parents[2] / "deploy/cmake"
 sys.path.insert(0, str(CMAKE))
 import unity
 

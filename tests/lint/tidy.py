@@ -33,7 +33,7 @@ FORKS = (
 )
 # These read other bases than ten, or have a syntax of their own.
 STRTOULS = (
-    "server/base/number.c", "proto/codec/json_parse.c", "proto/task/service_connect.c", "proto/wire/form.c", "server/api/cloudmap/names.c",
+    "server/base/number.c", "proto/codec/json_parse.c", "server/model/task/service_connect.c", "proto/wire/form.c", "server/api/cloudmap/names.c",
     "server/api/cloudtrail/lookup.c", "server/api/logs/events.c", "server/api/logs/streams.c", "server/api/operator/commands.c",
     "server/services/s3/api/document.c", "server/worker/balancer/health/matcher.c", "server/worker/balancer/health/probe_text.c",
     "server/worker/balancer/node_refusals.c",
@@ -74,7 +74,7 @@ BANNED = {
 }
 # A C file outside these is built by no target.
 BUILT = re.compile(
-    r"(base|proto|scheduler|storage|server/(system|encryption|net|machine_checks|policy|api|consensus|manager|worker|lab|setup|cli"
+    r"(proto|scheduler|storage|server/(base|model|cron|sigv4|linearizability|system|encryption|net|machine_checks|policy|api|consensus|manager|worker|lab|setup|cli"
     r"|services/\w+/(api|manager)))/(\w+/)*\w+\.c|server/main\.c"
     r"|tests/unit/(test_\w+|main|idle_clock|mark_once)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|sim/replication|bench|bench/queue|filter|interop|crash|history|next|sanitizer)/\w+\.c"
 )
@@ -247,7 +247,7 @@ def links_lead(root, texts):
 def files_named(texts):
     """Sources that pages and comments name by their path are there."""
     comment = re.compile(r"/\*.*?\*/|//[^\n]*", re.S)
-    named = re.compile(r"(?<![\w/-])(?:\.\./)*((?:base|proto|scheduler|storage|server)/[\w/]+\.[ch])\b")
+    named = re.compile(r"(?<![\w/-])(?:\.\./)*((?:proto|scheduler|storage|server)/[\w/]+\.[ch])\b")
     for path, text in texts.items():
         spoken = [(0, text)] if path.endswith(".md") else [
             (found.start(), found.group()) for found in comment.finditer(text if path.endswith((".c", ".h", ".proto")) else "")]

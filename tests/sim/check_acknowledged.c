@@ -1,16 +1,16 @@
 /*
  * S1: an acknowledged write is never lost, and reads are linearizable, for each object separately.
  *
- * A register's history is stored, and searched (proto/history/linear.h) each time it has doubled
- * and at the end. A monotonic object needs no search: a call that starts after another returned
- * must not see a lower value. The same holds for the log: a response is based on an index, which
- * must not be lower than that of any response that returned before the call started. This catches
- * any read served by a deposed leader.
+ * A register's history is stored, and searched (server/linearizability/linear.h) each time it has
+ * doubled and at the end. A monotonic object needs no search: a call that starts after another
+ * returned must not see a lower value. The same holds for the log: a response is based on an index,
+ * which must not be lower than that of any response that returned before the call started. This
+ * catches any read served by a deposed leader.
  */
 #include <stdlib.h>
 
-#include "proto/history/linear.h"
 #include "server/base/mem.h"
+#include "server/linearizability/linear.h"
 #include "tests/sim/check_internal.h"
 
 enum {

@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
-#include "proto/task/lease.h"
-#include "proto/task/volume.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
+#include "server/model/task/lease.h"
+#include "server/model/task/volume.h"
 #include "server/worker/session/report.h"
 #include "tests/sim/idmap.h"
 #include "tests/sim/sim_clock.h"

@@ -5,10 +5,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/efs/efs_volume.h"
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/session/worker_core.h"
 #include "storage/env/env.h"
 #include "tests/sim/disk.h"

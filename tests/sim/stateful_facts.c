@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/member.h"
-#include "proto/task/volume.h"
 #include "server/api/render.h"
 #include "server/api/volumes/tables.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/task/member.h"
+#include "server/model/task/volume.h"
 #include "tests/sim/world.h"
 
 /* A task's records. `volume` is NULL unless it has a shared volume that the managers know. */

@@ -3,14 +3,14 @@
 #include <inttypes.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_merge.h"
-#include "proto/network/map_scope.h"
 #include "server/api/command_build.h"
 #include "server/api/ec2/map/map_index.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/network/map_scope.h"
 #include "tests/sim/api_client.h"
 #include "tests/sim/idmap.h"
 #include "tests/sim/sim_manager_internal.h"

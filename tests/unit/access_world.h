@@ -10,8 +10,8 @@
 #include <time.h>
 
 #include "proto/codec/json_name.h"
-#include "proto/sigv4/signature.h"
 #include "server/services/sqs/api/names.h"
+#include "server/sigv4/signature.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/request_begins.h"
 

@@ -7,8 +7,8 @@
  */
 #pragma once
 
-#include "proto/network/cidr.h"
-#include "proto/task/task_network.h"
+#include "server/model/network/cidr.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/supervisor/message_file.h"
 #include "tests/unit/net_world.h"

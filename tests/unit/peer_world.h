@@ -4,8 +4,8 @@
 #pragma once
 
 #include "proto/codec/message.h"
-#include "proto/network/map_merge.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
 #include "server/worker/network/routes/overlay.h"
 
 enum {

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "proto/task/task_network.h"
+#include "server/model/task/task_network.h"
 
 #define DEFAULT_VPC "\"VPC\":{\"VPCId\":\"" VPC_ID "\",\"VPCRegion\":\"us-east-1\"}"
 

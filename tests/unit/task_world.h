@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "proto/task/quantity.h"
+#include "server/model/task/quantity.h"
 #include "tests/unit/apply_world.h"
 
 static uint64_t worker, service, primary;

@@ -1,9 +1,9 @@
 /* Tests creating, describing, changing and deleting ELBv2 load balancers. */
-#include "proto/balancing/node_addresses.h"
 #include "proto/codec/message.h"
 #include "proto/level/level.h"
-#include "proto/task/task_network.h"
 #include "server/api/elbv2/tables.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/task/task_network.h"
 #include "tests/unit/balancing_calls.h"
 #include "tests/unit/cases.h"
 

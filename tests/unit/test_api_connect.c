@@ -3,10 +3,10 @@
 #include <ldns/ldns.h>
 
 #include "proto/level/level.h"
-#include "proto/task/service_connect.h"
 #include "server/manager/dispatch/connect_orders.h"
 #include "server/manager/features/dns/dns_answer.h"
 #include "server/manager/features/metrics/measure.h"
+#include "server/model/task/service_connect.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 

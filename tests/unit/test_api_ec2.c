@@ -1,5 +1,4 @@
 /* Tests EC2's networking operations (server/api/ec2) as clients use them. */
-#include "proto/task/task_network.h"
 #include "server/api/ec2/describe/describe.h"
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/inventory/tombstones.h"
@@ -8,6 +7,7 @@
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/tables.h"
 #include "server/api/state/tables_check.h"
+#include "server/model/task/task_network.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/ec2_requests.h"

@@ -1,9 +1,9 @@
 /* Tests Express services through the API: the Express operations and the resources that they
  * create. */
-#include "proto/task/task_network.h"
 #include "server/api/acm/tables.h"
 #include "server/api/ecs/express/express.h"
 #include "server/api/kit/tables_write.h"
+#include "server/model/task/task_network.h"
 #include "tests/unit/balancing_calls.h"
 #include "tests/unit/cases.h"
 

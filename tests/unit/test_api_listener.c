@@ -1,10 +1,10 @@
 /* Tests ELBv2 listeners and their certificates, rules and tags. */
-#include "proto/balancing/node_addresses.h"
 #include "server/api/acm/tables.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/elbv2/quotas.h"
 #include "server/api/elbv2/tables.h"
 #include "server/api/kit/tables_write.h"
+#include "server/model/balancing/node_addresses.h"
 #include "tests/unit/balancing_calls.h"
 #include "tests/unit/cases.h"
 

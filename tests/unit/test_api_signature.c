@@ -1,7 +1,7 @@
 /* Test signatures against those that AWS publishes, and the authentication of callers. */
 #include <time.h>
 
-#include "proto/sigv4/signature.h"
+#include "server/sigv4/signature.h"
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/signature_suite.h"

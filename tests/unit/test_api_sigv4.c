@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/sigv4/sigv4.h"
+#include "server/sigv4/sigv4.h"
 #include "tests/unit/cases.h"
 
 #define HEX   "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"

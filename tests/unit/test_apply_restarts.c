@@ -1,6 +1,6 @@
 /* Test what the label cais.restart means for a service. */
-#include "proto/task/interruption.h"
-#include "proto/task/restart_rule.h"
+#include "server/model/task/interruption.h"
+#include "server/model/task/restart_rule.h"
 #include "tests/unit/apply_world.h"
 
 #define EXITED "Essential container in task exited"

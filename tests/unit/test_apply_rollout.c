@@ -1,6 +1,6 @@
 /* Test rollouts: their revisions and records, how they finish, and rollbacks. */
-#include "proto/task/task_network.h"
 #include "server/api/ecs/tables.h"
+#include "server/model/task/task_network.h"
 #include "tests/unit/apply_world.h"
 
 static uint64_t worker;

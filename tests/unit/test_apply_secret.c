@@ -1,7 +1,7 @@
 /* Test ChangeSecret: versions, their stages, repeated requests, and deletion. */
 #include "proto/limits/secrets.h"
-#include "proto/task/secret.h"
 #include "server/api/secretsmanager/tables.h"
+#include "server/model/task/secret.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/target_world.h"
 

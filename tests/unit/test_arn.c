@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
+#include "server/model/arn/arn.h"
 #include "tests/unit/cases.h"
 
 #define ID "0123456789abcdef0123456789abcdef"

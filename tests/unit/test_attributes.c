@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/attributes.h"
+#include "server/model/task/attributes.h"
 #include "tests/unit/cases.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])

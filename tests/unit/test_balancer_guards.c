@@ -4,7 +4,7 @@
 #include <signal.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/balancer/node_internal.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_listeners.h"

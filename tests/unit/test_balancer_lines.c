@@ -4,8 +4,8 @@
 #include <openssl/ssl.h>
 #include <signal.h>
 
-#include "proto/balancing/ssl_policies.h"
 #include "proto/codec/message.h"
+#include "server/model/balancing/ssl_policies.h"
 #include "server/system/program.h"
 #include "server/worker/balancer/bind_trial.h"
 #include "server/worker/balancer/node_files.h"

@@ -5,7 +5,7 @@
 #include <regex.h>
 #include <signal.h>
 
-#include "proto/balancing/measurements.h"
+#include "server/model/balancing/measurements.h"
 #include "server/worker/balancer/haproxy/proxy_log.h"
 #include "server/worker/balancer/node_files.h"
 #include "server/worker/balancer/node_internal.h"

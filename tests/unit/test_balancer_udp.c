@@ -5,8 +5,8 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
-#include "proto/balancing/measurements.h"
 #include "proto/codec/message.h"
+#include "server/model/balancing/measurements.h"
 #include "server/net/local.h"
 #include "server/worker/balancer/node_internal.h"
 #include "server/worker/balancer/udp/plan.h"

@@ -1,9 +1,9 @@
 /* Test how a node's configuration is derived from the tables. */
-#include "proto/balancing/node_addresses.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/elbv2/tables_write.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/addresses/api.h"
+#include "server/model/balancing/node_addresses.h"
 #include "tests/unit/apply_world.h"
 
 #define T(text) ((char *)(uintptr_t)(text))

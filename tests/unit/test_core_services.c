@@ -2,13 +2,13 @@
  * and deployments failed by alarms. */
 #define WORLD_CORES 1
 
-#include "proto/arn/arn.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/deployment/alarms.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/tables.h"
+#include "server/model/arn/arn.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/core_workers.h"
 

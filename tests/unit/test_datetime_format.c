@@ -1,4 +1,4 @@
-#include "proto/logs/log_events.h"
+#include "server/model/logs/log_events.h"
 
 #include <string.h>
 

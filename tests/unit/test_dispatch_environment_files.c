@@ -1,9 +1,9 @@
 /* Tests for which environment files workers get a link to, and which identity fetches them. */
-#include "proto/sigv4/sigv4.h"
 #include "server/api/iam/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/sts/session.h"
 #include "server/manager/dispatch/environment_files.h"
+#include "server/sigv4/sigv4.h"
 #include "tests/unit/apply_world.h"
 
 #define ROLE "arn:aws:iam::000000000000:role/reads"

@@ -1,8 +1,8 @@
 /* Tests for which addresses a load balancer's name resolves to. */
-#include "proto/balancing/node_addresses.h"
 #include "server/api/elbv2/tables_write.h"
 #include "server/api/state/tables_write.h"
 #include "server/manager/features/dns/dns_balancer.h"
+#include "server/model/balancing/node_addresses.h"
 #include "tests/unit/apply_world.h"
 
 #define T(text) ((char *)(uintptr_t)(text))

@@ -1,4 +1,4 @@
-#include "proto/task/docker_labels.h"
+#include "server/model/task/docker_labels.h"
 
 #include <signal.h>
 

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/exit_codes.h"
 #include "server/base/mem.h"
+#include "server/model/task/exit_codes.h"
 #include "tests/unit/cases.h"
 
 enum { MAX_CODES = 8, END = -1 };

@@ -1,12 +1,12 @@
 /* Test which load balancers are served at floating addresses, and what `cais doctor` reports about
  * load balancers and roles that earlier releases stored. */
-#include "proto/balancing/node_addresses.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/iam/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/doctor/exposure.h"
 #include "server/api/operator/services/service_addresses.h"
 #include "server/api/state/tables_write.h"
+#include "server/model/balancing/node_addresses.h"
 #include "tests/unit/volume_job_world.h"
 
 #define ELB        "elasticloadbalancing."

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "proto/task/fargate.h"
+#include "server/model/task/fargate.h"
 #include "tests/unit/cases.h"
 
 static const struct {

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/efs/efs_volume.h"
+#include "server/model/efs/efs_volume.h"
 #include "server/worker/volumes/file_system_root.h"
 #include "server/worker/volumes/file_system_settings.h"
 #include "tests/unit/cases.h"

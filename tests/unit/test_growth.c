@@ -4,11 +4,11 @@
 
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
 #include "proto/vpc.pb-c.h"
 #include "server/api/cloudwatch/metric_list.h"
 #include "server/api/state/tables_write.h"
 #include "server/manager/features/metrics/metric_answers.h"
+#include "server/model/task/task_network.h"
 #include "storage/record.h"
 #include "tests/unit/api_world.h"
 #include "tests/unit/cases.h"

@@ -1,4 +1,4 @@
-#include "proto/task/health_command.h"
+#include "server/model/task/health_command.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -5,9 +5,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/task/attributes.h"
-#include "proto/task/channel.h"
 #include "server/manager/planning/task_needs.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/channel.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/spec/spec.h"
 #include "server/worker/volumes/host_volumes.h"

@@ -1,6 +1,6 @@
 /* Tests that what happens to a task's machine does not count as the task's failure. */
-#include "proto/task/interruption.h"
 #include "server/api/operator/services/event_reasons.h"
+#include "server/model/task/interruption.h"
 #include "tests/unit/volume_job_world.h"
 
 #define LEASE_REASON LEASE_EXPIRED_PREFIX "the task was killed"

@@ -2,8 +2,8 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-#include "proto/history/linear.h"
 #include "server/base/rng.h"
+#include "server/linearizability/linear.h"
 #include "tests/unit/cases.h"
 
 enum { OPS_MAX = 8, MANY = 600 };

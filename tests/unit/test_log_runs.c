@@ -1,7 +1,7 @@
 /* Tests how log text is split by the times that a worker reports. */
 #include <check.h>
 
-#include "proto/logs/log_runs.h"
+#include "server/model/logs/log_runs.h"
 #include "tests/unit/cases.h"
 
 static const struct row {

@@ -1,6 +1,6 @@
 /* Tests the names of members in the network map: what apply records, and when workers get it. */
-#include "proto/network/map_merge.h"
 #include "server/api/ec2/map/map.h"
+#include "server/model/network/map_merge.h"
 #include "tests/unit/apply_world.h"
 
 #define RUNNING STATE__TASK_STATE__TASK_RUNNING

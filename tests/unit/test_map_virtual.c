@@ -1,8 +1,8 @@
 /* Tests virtual addresses in the network map: how they are chosen, and which tasks they list. */
-#include "proto/network/virtual_address.h"
-#include "proto/task/container_names.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_virtual.h"
+#include "server/model/network/virtual_address.h"
+#include "server/model/task/container_names.h"
 #include "tests/unit/apply_world.h"
 
 #define STATE(name)  .state = STATE__TASK_STATE__TASK_##name

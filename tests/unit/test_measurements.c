@@ -1,6 +1,6 @@
 /* Tests that the leader sums nodes' measurements and bounds their size, whatever the nodes
  * report. */
-#include "proto/balancing/measurements.h"
+#include "server/model/balancing/measurements.h"
 
 #include <math.h>
 

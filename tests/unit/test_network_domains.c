@@ -2,8 +2,8 @@
 #include <unistd.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/map/map.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/network/names/name_sources.h"
 #include "server/worker/runtime/tree.h"
 #include "tests/unit/apply_world.h"

@@ -1,7 +1,7 @@
 /* Tests task networks with IPv6. */
 #include <netinet/icmp6.h>
 
-#include "proto/network/cidr.h"
+#include "server/model/network/cidr.h"
 #include "server/worker/network/public/ipv6.h"
 #include "storage/files/file.h"
 #include "tests/unit/net_world.h"

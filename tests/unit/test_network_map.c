@@ -1,12 +1,12 @@
 /* Tests the network map: what apply records, and that changes merge into the full map. */
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
-#include "proto/network/map_merge.h"
-#include "proto/network/map_scope.h"
-#include "proto/network/worker_groups.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/map/map_index.h"
 #include "server/base/rng.h"
+#include "server/model/network/cidr.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/network/map_scope.h"
+#include "server/model/network/worker_groups.h"
+#include "server/model/task/task_network.h"
 #include "storage/record.h"
 #include "tests/unit/apply_world.h"
 

@@ -1,8 +1,8 @@
 /* Tests how a worker derives its routes to other machines' tasks from the map. */
 #include <string.h>
 
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/network/routes/overlay.h"
 #include "server/worker/network/routes/route_plan.h"
 #include "tests/unit/cases.h"

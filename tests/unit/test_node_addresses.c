@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "proto/balancing/node_addresses.h"
+#include "server/model/balancing/node_addresses.h"
 #include "tests/unit/cases.h"
 
 static const struct {

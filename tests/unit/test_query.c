@@ -3,8 +3,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "proto/cluster_query/query.h"
 #include "server/base/mem.h"
+#include "server/model/cluster_query/query.h"
 #include "tests/unit/cases.h"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])

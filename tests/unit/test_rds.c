@@ -1,8 +1,8 @@
 /* Tests RDS's commands together with the controller's plans. tests/e2e/test_rds.py has engines. */
 #include "proto/codec/json.h"
-#include "proto/efs/efs_volume.h"
 #include "server/api/secretsmanager/value_from.h"
 #include "server/base/text.h"
+#include "server/model/efs/efs_volume.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/manager/databases.h"

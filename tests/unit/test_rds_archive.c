@@ -2,10 +2,10 @@
  * tests/e2e/test_rds_archive.py has PostgreSQL and restic. */
 #include <inttypes.h>
 
-#include "proto/doctor/findings.h"
 #include "server/api/hooks.h"
 #include "server/api/volumes/orders.h"
 #include "server/cli/doctor/diagnosis.h"
+#include "server/model/doctor/findings.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/engines.h"
 #include "tests/unit/rds_world.h"

@@ -1,7 +1,7 @@
 /* Tests replicated instances without engines. tests/sim/replication tests their elections. */
-#include "proto/doctor/findings.h"
-#include "proto/efs/efs_volume.h"
-#include "proto/task/interruption.h"
+#include "server/model/doctor/findings.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/interruption.h"
 #include "server/services/rds/api/health.h"
 #include "server/services/rds/api/member_lines.h"
 #include "server/services/rds/manager/failovers.h"

@@ -1,5 +1,5 @@
 /* Tests that a new hosted zone or namespace replaces no record that its creator may not change. */
-#include "proto/network/dns_view.h"
+#include "server/model/network/dns_view.h"
 #include "server/services/route53/api/tables.h"
 #include "tests/unit/access_world.h"
 

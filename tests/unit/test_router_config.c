@@ -1,7 +1,7 @@
 /* Test FireLens from task definition to spec: validation, the router's configuration and the start
  * order. */
-#include "proto/logs/firelens.h"
 #include "server/base/rng.h"
+#include "server/model/logs/firelens.h"
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/spec/spec.h"
 #include "tests/unit/validate_world.h"

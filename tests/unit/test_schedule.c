@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <time.h>
 
-#include "proto/cron/schedule.h"
-#include "proto/cron/time_zone_file.h"
 #include "server/base/mem.h"
+#include "server/cron/schedule.h"
+#include "server/cron/time_zone_file.h"
 #include "tests/unit/cases.h"
 
 static int64_t instant(const char *text)

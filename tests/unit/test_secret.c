@@ -5,7 +5,7 @@
 
 #include "proto/codec/dump.h"
 #include "proto/command.pb-c.h"
-#include "proto/task/secret.h"
+#include "server/model/task/secret.h"
 #include "tests/unit/cases.h"
 
 #define SECRETS "arn:aws:secretsmanager:us-east-1:000000000000:secret:"

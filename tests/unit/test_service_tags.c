@@ -2,8 +2,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "proto/arn/arn_resource.h"
-#include "proto/task/service_tags.h"
+#include "server/model/arn/arn_resource.h"
+#include "server/model/task/service_tags.h"
 #include "tests/unit/cases.h"
 
 static const struct {

@@ -2,9 +2,9 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "proto/task/task_state.h"
 #include "scheduler/service/event_text.h"
 #include "server/api/state/state_changes_internal.h"
+#include "server/model/task/task_state.h"
 #include "storage/record.h"
 #include "tests/unit/apply_world.h"
 

@@ -6,8 +6,8 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
-#include "proto/task/quantity.h"
-#include "proto/task/task_definition.h"
+#include "server/model/task/quantity.h"
+#include "server/model/task/task_definition.h"
 #include "tests/unit/cases.h"
 
 /* Parse a definition as a user writes it. The caller frees the result. */

@@ -1,9 +1,9 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
 #include "server/manager/planning/task_needs.h"
+#include "server/model/task/task_network.h"
 #include "tests/unit/cases.h"
 
 static Ecs__RegisterTaskDefinitionRequest spec;

@@ -1,7 +1,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "proto/task/task_state.h"
+#include "server/model/task/task_state.h"
 #include "tests/unit/cases.h"
 
 enum { STOPPED = STATE__TASK_STATE__TASK_STOPPED };

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "proto/cron/time_zone_file.h"
 #include "server/base/rng.h"
+#include "server/cron/time_zone_file.h"
 #include "tests/unit/cases.h"
 
 enum { INSTANTS = 2000, YEAR_S = 365 * 86400, HOUR_S = 3600 };

@@ -1,7 +1,7 @@
 /* Tests what happens to open connections when a virtual address changes, in a network namespace. */
 #include <poll.h>
 
-#include "proto/network/virtual_address.h"
+#include "server/model/network/virtual_address.h"
 #include "server/worker/network/nft.h"
 #include "server/worker/network/virtual/virtual_flows.h"
 #include "tests/unit/net_world.h"

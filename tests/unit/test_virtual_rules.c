@@ -1,8 +1,8 @@
 /* Tests where a virtual address leads, and which flows to it are kept. */
 #include <string.h>
 
-#include "proto/network/virtual_address.h"
 #include "server/base/mem.h"
+#include "server/model/network/virtual_address.h"
 #include "server/worker/network/virtual/virtual_rules.h"
 #include "tests/unit/cases.h"
 

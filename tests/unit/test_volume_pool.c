@@ -1,7 +1,7 @@
 /* Test volumes in the file system pool in apply. */
-#include "proto/efs/efs_volume.h"
-#include "proto/task/service_tags.h"
 #include "server/api/volumes/apply.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/service_tags.h"
 #include "server/services/efs/api/api.h"
 #include "tests/unit/volume_job_world.h"
 

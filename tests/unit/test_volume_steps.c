@@ -2,9 +2,9 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "proto/task/repository.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/repository.h"
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/backup/environment.h"
 #include "server/worker/volumes/jobs/incoming.h"

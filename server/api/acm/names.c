@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 
 char *certificate_arn(const State__Settings *settings, const char *id)
 {

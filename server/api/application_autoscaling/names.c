@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 
 /* Copy a name of `len` characters. Return false if it is invalid. */
 static bool copy_name(const char *from, size_t len, char out[LIMIT_NAME_CHARS + 1])

@@ -5,8 +5,6 @@
 
 #include "proto/application_autoscaling.pb-c.h"
 #include "proto/codec/message.h"
-#include "proto/cron/schedule.h"
-#include "proto/cron/time_zone_file.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/limits/scaling.h"
@@ -18,6 +16,8 @@
 #include "server/api/cloudwatch/query.h"
 #include "server/api/elbv2/names.h"
 #include "server/base/text.h"
+#include "server/cron/schedule.h"
+#include "server/cron/time_zone_file.h"
 
 enum { PAGE_MAX = 50, PREDICTIVE_QUERIES_MAX = 10, BUFFER_MAX_S = 3600 };
 

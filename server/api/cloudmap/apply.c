@@ -5,7 +5,6 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/cloud_map.h"
-#include "proto/task/task_network.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
@@ -16,6 +15,7 @@
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
 #include "server/base/text.h"
+#include "server/model/task/task_network.h"
 
 enum {
     SOA_TTL_S = 15, /* Cloud Map's default. */

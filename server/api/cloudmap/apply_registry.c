@@ -2,7 +2,6 @@
  * instances. */
 #include <string.h>
 
-#include "proto/task/service_tags.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/cloudmap/tables_write.h"
@@ -10,6 +9,7 @@
 #include "server/api/ecs/service/apply.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
+#include "server/model/task/service_tags.h"
 
 /* Return the sequence number of the Cloud Map service that the spec names, or 0. */
 static uint64_t requested_registry(const Ecs__CreateServiceRequest *spec)

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/deployment/traffic.h"
@@ -15,6 +14,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
 
 /* State of a scan over an ECS service's tasks. */
 struct task_scan {

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/render.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
+#include "server/model/arn/arn.h"
 
 enum {
     LABEL_MAX = 63,

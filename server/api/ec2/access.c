@@ -1,11 +1,11 @@
 /* IAM requirements of network changes: the action on each resource that the request names, and on
  * "TYPE/" followed by a wildcard for the resource that it creates. Describe operations apply to no
  * particular resource, except those of attributes. */
-#include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/instances/instance.h"
 #include "server/api/iam/profiles/profiles.h"
+#include "server/model/task/task_network.h"
 
 /* The condition key that holds the id of each kind of resource. */
 static const char *const id_keys[KIND_COUNT] = {

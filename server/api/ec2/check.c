@@ -3,13 +3,13 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_scope.h"
-#include "proto/network/worker_groups.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/state/tables_check_internal.h"
 #include "server/base/endian.h"
+#include "server/model/network/map_scope.h"
+#include "server/model/network/worker_groups.h"
 
 /* ---- members */
 

@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "proto/task/task_network.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/ec2/tables.h"
 #include "server/base/err.h"
+#include "server/model/task/task_network.h"
 
 enum { FEW_RECORDS_BYTES = 4096 };
 

@@ -1,11 +1,11 @@
 #include "server/api/ec2/outbound.h"
 
-#include "proto/network/map_merge.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/endpoints.h"
 #include "server/api/ec2/map/layout.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/network/map_merge.h"
 
 static char *internet_problem(const struct outbound *outbound)
 {

@@ -8,9 +8,7 @@
  */
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/task/provider.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/ecs/access_internal.h"
 #include "server/api/ecs/api.h"
@@ -22,6 +20,8 @@
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/provider.h"
 
 /* Request members that name an operation's resource. The first that a request has is used. */
 static const struct resource_member {

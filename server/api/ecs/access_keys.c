@@ -2,14 +2,14 @@
  * member are in server/api/access_request.c. */
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/task/task_definition.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ecs/access_internal.h"
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/task_definition.h"
 
 static void put_key(struct access *access, const char *name, const char *value)
 {

@@ -4,11 +4,7 @@
  */
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/logs/firelens.h"
-#include "proto/task/secret.h"
-#include "proto/task/secret_file.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/ecs/access_internal.h"
 #include "server/api/ecs/api.h"
@@ -22,6 +18,10 @@
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/secret.h"
+#include "server/model/task/secret_file.h"
 #include "server/services/s3/api/api.h"
 
 #define TASKS "ecs-tasks.amazonaws.com"

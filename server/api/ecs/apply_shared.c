@@ -1,6 +1,6 @@
 #include "server/api/ecs/apply_shared.h"
 
-#include "proto/arn/arn.h"
+#include "server/model/arn/arn.h"
 
 int find_cluster(struct apply *a, const char *text, State__Cluster **out)
 {

@@ -1,13 +1,13 @@
-#include "server/api/ecs/checks.h"
 #include "proto/codec/message.h"
-#include "proto/task/task_definition.h"
+#include "server/api/ecs/checks.h"
+#include "server/model/task/task_definition.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/task_network.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/task_network.h"
 
 void check_cluster(struct check *check, const char *cluster)
 {
@@ -115,7 +115,7 @@ const struct field_rule ecs_subnet_rules[] = {
     {0},
 };
 
-/* Apply checks whether the task definition can run with it (proto/task/task_network.h). */
+/* Apply checks whether the task definition can run with it (server/model/task/task_network.h). */
 static const struct field_rule network_rules[] = {
     {"awsvpc_configuration",
      .rules = RULES({"subnets", .required = true}, {.rules = ecs_subnet_rules})},

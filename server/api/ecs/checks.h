@@ -21,7 +21,7 @@ void check_container_instance(struct check *check, const char *instance);
 void check_task_definition(struct check *check, const char *definition);
 /* Check the characters of a client token. */
 void check_token_characters(struct check *check, const char *token);
-/* Check a required cluster query expression (proto/cluster_query/query.h). */
+/* Check a required cluster query expression (server/model/cluster_query/query.h). */
 void check_expression(struct check *check, const char *member, const char *expression);
 
 bool is_absolute_path(const char *path);

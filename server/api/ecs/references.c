@@ -4,12 +4,12 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#include "proto/network/worker_groups.h"
 #include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_check_internal.h"
+#include "server/model/network/worker_groups.h"
 
 /* These numbers affect what apply does, so changing one requires a new level. */
 enum { STEP_RECORDS = 200, KIND_SHIFT = 56 };

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/api.h"
+#include "server/model/arn/arn.h"
 
 Ecs__Failure *render_failure(char *arn, const char *reason)
 {

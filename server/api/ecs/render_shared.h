@@ -4,9 +4,9 @@
  */
 #pragma once
 
-#include "proto/cluster_query/query.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/model/cluster_query/query.h"
 
 /* Create a failures[] entry. Takes ownership of `arn` and copies `reason`. */
 Ecs__Failure *render_failure(char *arn, const char *reason);

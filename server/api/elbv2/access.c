@@ -2,7 +2,6 @@
  * refer to and, for a new resource, its future ARN with a wildcard for the id. */
 #include <string.h>
 
-#include "proto/balancing/ssl_policies.h"
 #include "proto/elbv2.pb-c.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/names.h"
@@ -10,6 +9,7 @@
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/balancing/ssl_policies.h"
 
 #define SERVICE "elasticloadbalancing"
 

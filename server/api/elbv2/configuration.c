@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "proto/codec/message.h"
 #include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/elbv2/attributes.h"
@@ -13,6 +12,7 @@
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/words.h"
 #include "server/base/hex.h"
+#include "server/model/balancing/node_addresses.h"
 
 struct reading {
     struct txn *txn;

@@ -2,11 +2,11 @@
 
 #include <errno.h>
 
-#include "proto/balancing/node_addresses.h"
-#include "proto/task/attributes.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/words.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/task/attributes.h"
 
 /* A listener's claim to a TCP or a UDP port. */
 struct claim {

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 
 enum { PARTS_MAX = 6 };
 

@@ -4,15 +4,15 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/balancing/node_addresses.h"
 #include "proto/codec/outline.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/instances/instance.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/words.h"
 #include "server/api/kit/tag_list.h"
+#include "server/model/arn/arn.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/task/task_network.h"
 #include "storage/record.h"
 
 const char *node_addresses_of(const State__Worker *worker)

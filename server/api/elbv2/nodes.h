@@ -15,7 +15,8 @@ enum { LEVEL_DUALSTACK = 3, LEVEL_UDP_LISTENERS = 3, LEVEL_FLOATING_TAG = 4 };
 #define FLOATING_TAG "cais:floating-addresses"
 
 /* Return the addresses at which the worker serves load balancers
- * (proto/balancing/node_addresses.h), or NULL if it is not a node. The result is borrowed. */
+ * (server/model/balancing/node_addresses.h), or NULL if it is not a node. The result is borrowed.
+ */
 const char *node_addresses_of(const State__Worker *worker);
 
 /* Return the node's first IPv6 address, or NULL if it has none. The result is borrowed. */

@@ -1,12 +1,12 @@
 /* Renders the responses that span resource types: tags, security policies and quotas. */
 #include <string.h>
 
-#include "proto/balancing/ssl_policies.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/checks.h"
 #include "server/api/elbv2/find.h"
 #include "server/api/elbv2/quotas.h"
 #include "server/api/kit/paging.h"
+#include "server/model/balancing/ssl_policies.h"
 
 /* ---- DescribeTags */
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/target_health.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
@@ -14,6 +13,7 @@
 #include "server/api/elbv2/words.h"
 #include "server/api/kit/peek.h"
 #include "server/api/operator/tables.h"
+#include "server/model/task/target_health.h"
 
 /* ---- service events */
 

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 
 const char *identity_kind_name(State__IdentityKind kind)
 {

@@ -1,8 +1,8 @@
 #include "server/api/kms/keys.h"
 
-#include "proto/arn/arn.h"
 #include "proto/limits/names.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 
 #define ALIAS_PREFIX "alias/aws/"
 #define KEY(service, number)                                                                       \

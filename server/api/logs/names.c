@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/names.h"
-#include "proto/logs/firelens.h"
 #include "server/api/text.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/logs/firelens.h"
 
 static bool is_valid(const char *name, size_t len)
 {

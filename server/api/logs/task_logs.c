@@ -4,8 +4,8 @@
 
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
-#include "proto/task/short_id.h"
 #include "server/api/logs/api.h"
+#include "server/model/task/short_id.h"
 
 static int compare(const void *a, const void *b)
 {

@@ -4,9 +4,9 @@
  */
 #pragma once
 
-#include "proto/cron/schedule.h"
 #include "server/api/kit/table.h"
 #include "server/api/operation.h"
+#include "server/cron/schedule.h"
 
 enum {
     LEVEL_BACKUPS = 2,

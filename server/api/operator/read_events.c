@@ -2,11 +2,11 @@
 #include <string.h>
 
 #include "proto/operator.pb-c.h"
-#include "proto/task/task_state.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/operator/api.h"
 #include "server/api/render.h"
 #include "server/api/state/state_changes.h"
+#include "server/model/task/task_state.h"
 #include "server/services/events/api/json/event_json.h"
 
 enum {

@@ -3,11 +3,11 @@
 
 #include "proto/codec/message.h"
 #include "proto/operator_machines.pb-c.h"
-#include "proto/task/target_health.h"
 #include "server/api/ecs/instance/shutdown.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/operator/api.h"
+#include "server/model/task/target_health.h"
 
 struct task_counts {
     uint32_t wanted, healthy;

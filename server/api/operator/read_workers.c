@@ -3,8 +3,6 @@
 #include <stdlib.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
-#include "proto/network/subnet_set.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ecs/instance/flapping.h"
@@ -14,6 +12,8 @@
 #include "server/api/kit/peek.h"
 #include "server/api/operator/api.h"
 #include "server/api/render.h"
+#include "server/model/network/cidr.h"
+#include "server/model/network/subnet_set.h"
 
 enum { REMOVED_LISTED_MS = 60 * 60 * 1000 }; /* The record stays, so that its key is refused. */
 

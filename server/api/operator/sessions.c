@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/level/level.h"
@@ -12,6 +11,7 @@
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/base/err.h"
+#include "server/model/arn/arn.h"
 
 #define READ_LOGS "logs:GetLogEvents"
 #define EXECUTE   "ecs:ExecuteCommand"

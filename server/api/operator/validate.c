@@ -1,5 +1,4 @@
 /* Validates the operator's requests (operator.proto). */
-#include "proto/arn/arn.h"
 #include "proto/limits/access.h"
 #include "proto/limits/addresses.h"
 #include "proto/limits/ecs.h"
@@ -7,6 +6,7 @@
 #include "proto/operator.pb-c.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/api/operator/api.h"
+#include "server/model/arn/arn.h"
 
 enum { ID_CHARS = 8, DIGEST_CHARS = 64 };
 

@@ -5,9 +5,9 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/names.h"
-#include "proto/task/secret.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/state/quota.h"
+#include "server/model/task/secret.h"
 
 #define DAY_MS (UINT64_C(24) * 60 * 60 * 1000)
 

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "proto/limits/secrets.h"
-#include "proto/task/secret.h"
 #include "server/api/secretsmanager/apply.h"
+#include "server/model/task/secret.h"
 
 /* ---- stages */
 

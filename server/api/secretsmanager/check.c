@@ -1,11 +1,11 @@
 /* Checks secrets: each version has its value, and each stage is on exactly one version. */
 #include <string.h>
 
-#include "proto/task/secret.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/state/tables_check_internal.h"
 #include "server/base/err.h"
+#include "server/model/task/secret.h"
 
 static int check_value(struct tables_check *c, const State__Secret *secret,
                        const State__SecretVersion *version)

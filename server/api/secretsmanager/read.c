@@ -6,10 +6,10 @@
 #include "proto/limits/api.h"
 #include "proto/limits/secrets.h"
 #include "proto/secrets.pb-c.h"
-#include "proto/task/secret.h"
 #include "server/api/kit/paging.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
+#include "server/model/task/secret.h"
 
 /* ---- one secret */
 

@@ -1,6 +1,6 @@
 #include "server/api/secretsmanager/tables.h"
 
-#include "proto/task/secret.h"
+#include "server/model/task/secret.h"
 
 const struct record_table secret_table = {TABLE_SECRET, &state__secret__descriptor, .key = {"name"},
                                           .quota = {50000, "secrets", "LimitExceededException"}};

@@ -5,7 +5,7 @@
 
 #include "server/api/kit/resource.h"
 
-struct secret_reference; /* proto/task/secret.h */
+struct secret_reference; /* server/model/task/secret.h */
 
 RECORD(Secret, secret);
 RECORD(SecretValue, secret_value);

@@ -5,12 +5,12 @@
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/limits/secrets.h"
-#include "proto/task/secret.h"
 #include "server/api/iam/unsupported.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kms/keys.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/base/text.h"
+#include "server/model/task/secret.h"
 
 static void check_secret_id(struct check *check, const char *id)
 {

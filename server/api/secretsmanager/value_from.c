@@ -1,8 +1,8 @@
 #include "server/api/secretsmanager/value_from.h"
 
-#include "proto/task/secret.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/ssm/tables.h"
+#include "server/model/task/secret.h"
 
 static char *describe_absence(const struct secret_reference *reference)
 {

@@ -1,6 +1,6 @@
 /*
  * Reads the value of a secret or parameter that is named as in a task definition's `valueFrom`
- * (proto/task/secret.h). It checks no permissions.
+ * (server/model/task/secret.h). It checks no permissions.
  */
 #pragma once
 

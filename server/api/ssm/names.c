@@ -3,12 +3,12 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/names.h"
 #include "server/api/ssm/public.h"
 #include "server/api/text.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 
 char *parameter_arn(const State__Settings *settings, const char *name)
 {

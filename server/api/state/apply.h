@@ -39,7 +39,7 @@ struct changed_task {
     uint64_t version;
     int state;                 /* state.TaskState */
     State__HealthState health; /* Health according to its containers' checks. */
-    /* Health according to its load balancers (proto/task/target_health.h). */
+    /* Health according to its load balancers (server/model/task/target_health.h). */
     State__HealthState targets;
     uint64_t started_ms, restarted_ms;
     uint64_t protected_until_ms;

@@ -10,7 +10,6 @@
 #include <stdlib.h>
 
 #include "proto/limits/ecs.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/references.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
@@ -21,6 +20,7 @@
 #include "server/api/state/timers.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/provider.h"
 
 int check_differs(struct tables_check *c, const char *format, ...)
 {

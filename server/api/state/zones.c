@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "proto/codec/outline.h"
-#include "proto/task/attributes.h"
 #include "server/api/ecs/references.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/task/attributes.h"
 #include "storage/record.h"
 
 /* Field numbers in state.Worker, whose fields are packed in numeric order. */

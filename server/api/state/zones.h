@@ -19,7 +19,7 @@ void zones_add(struct zones *zones, const char *name);
 bool zones_have(const struct zones *zones, const char *name);
 void zones_fini(struct zones *zones);
 
-/* The zones that have a connected load balancer node (proto/balancing/node_addresses.h). */
+/* The zones that have a connected load balancer node (server/model/balancing/node_addresses.h). */
 struct node_zones {
     struct zones any;
     struct zones udp;  /* Zones with a node that serves UDP listeners. */

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "proto/task/volume_pool.h"
 #include "server/api/hooks.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/volumes/tables_write.h"
+#include "server/model/task/volume_pool.h"
 
 /* The index alone would repeat after a restore, or in another installation with the same pool. */
 char *pool_new_id(const struct apply *a)

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/task/repository.h"
 #include "server/api/hooks.h"
 #include "server/api/volumes/advice.h"
 #include "server/api/volumes/job.h"
@@ -11,6 +10,7 @@
 #include "server/api/volumes/pool.h"
 #include "server/api/volumes/users.h"
 #include "server/base/text.h"
+#include "server/model/task/repository.h"
 
 /* ---- credentials */
 

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "proto/limits/volumes.h"
-#include "proto/task/volume_name.h"
 #include "server/api/render.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/users.h"
 #include "server/base/crc32c.h"
+#include "server/model/task/volume_name.h"
 
 #define CLAIMED    VOLUME__COPY_STATE__COPY_CLAIMED
 #define PRESENT    VOLUME__COPY_STATE__COPY_PRESENT

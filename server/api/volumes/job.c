@@ -1,7 +1,7 @@
 #include "server/api/volumes/job.h"
 
-#include "proto/task/volume_pool.h"
 #include "server/api/render.h"
+#include "server/model/task/volume_pool.h"
 
 const char *job_kind_name(Volume__JobKind kind)
 {

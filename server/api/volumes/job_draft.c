@@ -2,13 +2,13 @@
 
 #include "proto/level/agent_version.h"
 #include "proto/limits/volumes.h"
-#include "proto/task/volume_name.h"
 #include "server/api/render.h"
 #include "server/api/volumes/backup_plan.h"
 #include "server/api/volumes/find.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/pool.h"
+#include "server/model/task/volume_name.h"
 
 /* Takes ownership of `obstacle`, and does nothing if it is NULL. */
 static void refuse(struct job_draft *draft, char *obstacle)

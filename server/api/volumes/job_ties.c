@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "proto/task/member.h"
-#include "proto/task/volume.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
+#include "server/model/task/member.h"
+#include "server/model/task/volume.h"
 
 bool seq_set_has(const struct seq_set *set, uint64_t seq)
 {

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "proto/task/volume.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 #include "server/api/volumes/tables.h"
+#include "server/model/task/volume.h"
 
 static void add_names(const Ecs__RegisterTaskDefinitionRequest *spec, enum volume_use use,
                       struct mounted *out)

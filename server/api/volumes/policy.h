@@ -6,7 +6,7 @@
 
 #include "proto/limits/ecs.h"
 #include "proto/state.pb-c.h"
-#include "proto/task/service_tags.h"
+#include "server/model/task/service_tags.h"
 #include "storage/env/env.h"
 
 /* The shared volumes that a definition mounts; the written ones first. Borrows their names. */

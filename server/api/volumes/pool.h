@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "proto/task/volume_pool.h"
 #include "server/api/volumes/sites.h"
+#include "server/model/task/volume_pool.h"
 
 bool pool_is_on_worker(const State__Worker *worker);
 

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/member.h"
-#include "proto/task/volume.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/member.h"
+#include "server/model/task/volume.h"
 
 struct search {
     struct txn *txn;

@@ -21,7 +21,7 @@
 
 /* One task's use of one volume. The list owns the strings. */
 struct volume_user {
-    char *volume; /* Its stored name (proto/task/volume.h). */
+    char *volume; /* Its stored name (server/model/task/volume.h). */
     bool is_written;
     bool limits_size;
     uint64_t task_seq;

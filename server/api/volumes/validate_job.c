@@ -4,10 +4,10 @@
 #include "proto/limits/names.h"
 #include "proto/limits/volumes.h"
 #include "proto/operator.pb-c.h"
-#include "proto/task/archive_mark.h"
-#include "proto/task/repository.h"
-#include "proto/task/volume_name.h"
 #include "server/api/volumes/read.h"
+#include "server/model/task/archive_mark.h"
+#include "server/model/task/repository.h"
+#include "server/model/task/volume_name.h"
 
 static void check_repository(struct check *check, const char *repository)
 {

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/task/short_id.h"
 #include "server/base/mem.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
@@ -19,6 +18,7 @@
 #include "server/cli/reply.h"
 #include "server/cli/screen.h"
 #include "server/cli/table.h"
+#include "server/model/task/short_id.h"
 #include "server/system/output.h"
 
 enum {

@@ -4,11 +4,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "proto/sigv4/canonical.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/base/safe_text.h"
 #include "server/base/text.h"
+#include "server/sigv4/canonical.h"
 
 enum { EXPANDED_MIB_MAX = 16, ERRORS_MAX = 100, MESSAGE_BYTES = 1024 };
 

@@ -6,7 +6,6 @@
 #include <time.h>
 
 #include "proto/level/level.h"
-#include "proto/sigv4/signature.h"
 #include "server/api/operation.h"
 #include "server/base/bytes.h"
 #include "server/base/err.h"
@@ -17,6 +16,7 @@
 #include "server/cli/connection/aws_profile.h"
 #include "server/cli/reply.h"
 #include "server/net/local.h"
+#include "server/sigv4/signature.h"
 #include "server/system/disk_secret.h"
 
 enum {

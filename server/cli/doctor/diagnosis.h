@@ -10,8 +10,8 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "proto/doctor/findings.h"
 #include "server/cli/connection/contact.h"
+#include "server/model/doctor/findings.h"
 
 struct diagnosis;
 

@@ -5,13 +5,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/logs/log_runs.h"
-#include "proto/task/short_id.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/base/timestamp.h"
 #include "server/cli/reply.h"
+#include "server/model/logs/log_runs.h"
+#include "server/model/task/short_id.h"
 #include "server/system/clock.h"
 #include "server/system/output.h"
 

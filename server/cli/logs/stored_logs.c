@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/logs/log_ids.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/cli/reply.h"
+#include "server/model/logs/log_ids.h"
 
 enum {
     TIMEOUT_MS = 15000,

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/scope.h"
+#include "server/model/arn/arn.h"
 #include "storage/files/directory.h"
 
 char *task_files_lab_dir(void)

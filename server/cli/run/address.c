@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/cli/run/origin.h"
 #include "server/cli/run/serving.h"
+#include "server/model/task/task_network.h"
 #include "storage/files/file.h"
 
 #define DRAIN_S "30"

@@ -3,10 +3,10 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/reply.h"
+#include "server/model/task/task_network.h"
 
 static bool covers(const json_t *rule, long port)
 {

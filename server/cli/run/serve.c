@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/base/utf8.h"
@@ -12,6 +11,7 @@
 #include "server/cli/run/origin.h"
 #include "server/cli/run/remove.h"
 #include "server/cli/run/serving.h"
+#include "server/model/task/task_network.h"
 
 enum { DEFAULT_COUNT = 3 };
 

@@ -6,9 +6,9 @@
  */
 #pragma once
 
-#include "proto/balancing/node_addresses.h"
 #include "server/cli/run/calls.h"
 #include "server/cli/run/serve.h"
+#include "server/model/balancing/node_addresses.h"
 
 enum { SERVING_PORT_MAX = 65535 };
 

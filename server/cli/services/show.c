@@ -1,7 +1,6 @@
 /* `cais services show`: a service's condition, the reasons for it, its tasks and its targets. */
 #include <stdio.h>
 
-#include "proto/task/short_id.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/cli_command.h"
@@ -9,6 +8,7 @@
 #include "server/cli/services/listing.h"
 #include "server/cli/services/named.h"
 #include "server/cli/table.h"
+#include "server/model/task/short_id.h"
 
 /* ---- reading */
 

@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "proto/task/volume_pool.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/volumes/volume_print.h"
+#include "server/model/task/volume_pool.h"
 
 /* ---- confirmation */
 

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/must.h"
+#include "server/model/arn/arn.h"
 
 enum { PORT_MAX = 65535 };
 

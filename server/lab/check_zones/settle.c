@@ -2,13 +2,13 @@
 
 #include <sys/param.h>
 
-#include "proto/doctor/findings.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 #include "server/lab/ready.h"
 #include "server/lab/rehearsal/timeline.h"
+#include "server/model/doctor/findings.h"
 
 #define AUTO_SCALING "AutoScaling_2011_01_01."
 

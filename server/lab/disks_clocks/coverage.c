@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/short_id.h"
 #include "server/base/mem.h"
 #include "server/lab/daemon.h"
 #include "server/lab/disks_clocks/reach.h"
+#include "server/model/task/short_id.h"
 #include "server/system/log.h"
 
 enum {

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proto/task/volume.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -15,6 +14,7 @@
 #include "server/lab/disks_clocks/unsynced.h"
 #include "server/lab/faults/programs.h"
 #include "server/lab/faults/touched.h"
+#include "server/model/task/volume.h"
 #include "server/system/log.h"
 #include "server/worker/volumes/disk_image.h"
 #include "server/worker/volumes/encrypted_disk.h"

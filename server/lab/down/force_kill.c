@@ -9,13 +9,13 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/lab/down/workers.h"
 #include "server/lab/machine.h"
 #include "server/lab/proc.h"
+#include "server/model/arn/arn.h"
 #include "server/system/procfs.h"
 #include "storage/files/file.h"
 

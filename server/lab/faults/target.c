@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/task/short_id.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/short_id.h"
 
 enum { COUNT_MAX = 10000 };
 

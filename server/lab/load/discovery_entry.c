@@ -5,13 +5,13 @@
 #include <string.h>
 #include <uv.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
 #include "server/lab/load/discovery.h"
 #include "server/lab/load/listener_rules.h"
+#include "server/model/balancing/node_addresses.h"
 
 #define ELB "ElasticLoadBalancing_v10."
 

@@ -6,13 +6,13 @@
 #include <string.h>
 #include <uv.h>
 
-#include "proto/history/linear.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/number.h"
 #include "server/base/rng.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
+#include "server/linearizability/linear.h"
 
 enum {
     CLIENTS = 4,

@@ -1,5 +1,6 @@
 /*
- * Checks each key with proto/history/linear.h, and shrinks a violation to a few operations.
+ * Checks each key with server/linearizability/linear.h, and shrinks a violation to a few
+ * operations.
  *
  * Shrinking omits operations for as long as the rest still has no valid order. To keep that a proof
  * about the whole history, a write stays while a remaining operation may have observed its value.
@@ -8,9 +9,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "proto/history/linear.h"
 #include "server/base/mem.h"
 #include "server/lab/operations/op_checks.h"
+#include "server/linearizability/linear.h"
 
 enum {
     CHECK_STEPS_MAX = 20 * 1000 * 1000,

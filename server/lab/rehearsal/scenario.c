@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/aws_times.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
@@ -13,6 +12,7 @@
 #include "server/lab/faults/tokenizer.h"
 #include "server/lab/network/nodes/faults.h"
 #include "server/lab/rehearsal/read/reading.h"
+#include "server/model/task/aws_times.h"
 
 enum { DELAY_MAX_MS = 60000 };
 

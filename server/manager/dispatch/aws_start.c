@@ -3,10 +3,6 @@
 #include <sys/param.h>
 
 #include "proto/codec/message.h"
-#include "proto/logs/firelens.h"
-#include "proto/task/aws_times.h"
-#include "proto/task/provider.h"
-#include "proto/task/secret.h"
 #include "server/api/ec2/outbound.h"
 #include "server/api/ecs/definition/like_aws.h"
 #include "server/api/logs/names.h"
@@ -15,6 +11,10 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/aws_times.h"
+#include "server/model/task/provider.h"
+#include "server/model/task/secret.h"
 
 #define CANNOT_PULL       "CannotPullContainerError"
 #define CANNOT_INITIALIZE "ResourceInitializationError"

@@ -1,10 +1,10 @@
 #include "server/manager/dispatch/connect_orders.h"
 
 #include "proto/codec/message.h"
-#include "proto/task/service_connect.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/service_connect.h"
 
 static int add_endpoint(void *context, const State__Registry *registry)
 {

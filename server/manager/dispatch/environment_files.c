@@ -4,15 +4,15 @@
 #include <string.h>
 #include <time.h>
 
-#include "proto/arn/arn.h"
-#include "proto/logs/firelens.h"
-#include "proto/sigv4/canonical.h"
-#include "proto/sigv4/signature.h"
-#include "proto/task/task_requires.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/sts/session.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/task_requires.h"
+#include "server/sigv4/canonical.h"
+#include "server/sigv4/signature.h"
 #include "server/system/random_bytes.h"
 
 enum { DATE_BYTES = sizeof "20260801T120000Z", DAY_CHARS = 8, LINK_S = 12 * 60 * 60 };

@@ -7,8 +7,6 @@
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/rpc.h"
-#include "proto/network/map_merge.h"
-#include "proto/network/map_scope.h"
 #include "server/api/command_build.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_subnets.h"
@@ -21,6 +19,8 @@
 #include "server/manager/dispatch/map_pace.h"
 #include "server/manager/dispatch/map_part_calls.h"
 #include "server/manager/dispatch/watch_server.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/network/map_scope.h"
 #include "server/net/tls/identity.h"
 #include "server/system/log.h"
 

@@ -6,7 +6,6 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/rpc.h"
-#include "proto/network/map_scope.h"
 #include "server/api/ec2/map/map_index.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
@@ -16,6 +15,7 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/map_pace.h"
 #include "server/manager/dispatch/watch_server.h"
+#include "server/model/network/map_scope.h"
 #include "server/system/log.h"
 
 enum {

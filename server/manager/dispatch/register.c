@@ -3,14 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/rpc.h"
-#include "proto/task/quantity.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/dispatch/assignments.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/quantity.h"
 
 static char *instance_arn(struct txn *txn, uint64_t worker_seq)
 {

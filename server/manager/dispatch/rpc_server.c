@@ -7,7 +7,6 @@
 #include <time.h>
 #include <uv.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/unpacking.h"
 #include "proto/lease.pb-c.h"
 #include "proto/prefetch.pb-c.h"
@@ -24,6 +23,7 @@
 #include "server/manager/features/balancing/node_calls.h"
 #include "server/manager/features/logs/worker_lines.h"
 #include "server/manager/impair/impair_calls.h"
+#include "server/model/arn/arn.h"
 #include "server/net/grpc/grpc_server.h"
 #include "server/net/queue.h"
 #include "server/net/stream.h"

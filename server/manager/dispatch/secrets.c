@@ -5,10 +5,6 @@
 #include <string.h>
 
 #include "proto/limits/secrets.h"
-#include "proto/logs/firelens.h"
-#include "proto/task/secret.h"
-#include "proto/task/secret_file.h"
-#include "proto/task/task_requires.h"
 #include "server/api/ecs/api.h"
 #include "server/api/hooks.h"
 #include "server/api/iam/service_role.h"
@@ -16,6 +12,10 @@
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/secret.h"
+#include "server/model/task/secret_file.h"
+#include "server/model/task/task_requires.h"
 
 /* ---- authorization */
 

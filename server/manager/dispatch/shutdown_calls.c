@@ -6,11 +6,11 @@
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/shutdown.pb-c.h"
-#include "proto/task/interruption.h"
 #include "server/api/ecs/instance/shutdown.h"
 #include "server/api/operation.h"
 #include "server/api/render.h"
 #include "server/consensus/core/visibility.h"
+#include "server/model/task/interruption.h"
 #include "server/net/tls/identity.h"
 
 enum { STOPS_PER_CALL = 50 };

@@ -1,5 +1,5 @@
-#include "proto/task/interruption.h"
 #include "server/manager/dispatch/worker_timeouts.h"
+#include "server/model/task/interruption.h"
 
 #include <sys/param.h>
 

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "proto/sigv4/signature.h"
 #include "server/api/iam/key_mark.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
@@ -22,6 +21,7 @@
 #include "server/manager/guard.h"
 #include "server/manager/http/http_internal.h"
 #include "server/net/address.h"
+#include "server/sigv4/signature.h"
 #include "server/system/log.h"
 
 #define DATE_FORMAT "%Y%m%dT%H%M%SZ"

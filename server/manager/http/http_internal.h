@@ -16,7 +16,6 @@
 #include <stdbool.h>
 
 #include "proto/codec/problem.h"
-#include "proto/sigv4/signature.h"
 #include "proto/wire/rest.h"
 #include "server/api/operation.h"
 #include "server/api/render.h"
@@ -30,6 +29,7 @@
 #include "server/manager/http/connections.h"
 #include "server/manager/http/http_server.h"
 #include "server/manager/quarantine.h"
+#include "server/sigv4/signature.h"
 
 enum { OPERATIONS_MAX = 896, RENDER_COSTS = 1024 };
 

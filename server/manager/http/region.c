@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/sigv4/sigv4.h"
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/http/http_internal.h"
+#include "server/sigv4/sigv4.h"
 #include "server/system/log.h"
 
 enum { LOG_EVERY_MS = 10 * 60 * 1000 };

@@ -7,8 +7,6 @@
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
-#include "proto/task/empty_lists.h"
-#include "proto/task/exit_codes.h"
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/cleared_fields.h"
@@ -29,6 +27,8 @@
 #include "server/manager/http/fanout.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/http/unzip.h"
+#include "server/model/task/empty_lists.h"
+#include "server/model/task/exit_codes.h"
 #include "server/system/log.h"
 #include "server/system/random_bytes.h"
 

@@ -1,12 +1,12 @@
 #include "server/manager/http/task_routes.h"
 
 #include "proto/codec/problem.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/outbound.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/text.h"
+#include "server/model/task/task_network.h"
 
 /* A zone is down once all its workers are lost. So is one that cannot be read. */
 static bool is_zone_down(void *txn, const char *zone)

@@ -4,7 +4,6 @@
 
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
-#include "proto/task/fault_injection.h"
 #include "server/api/impair/injections.h"
 #include "server/base/crc32c.h"
 #include "server/base/err.h"
@@ -13,6 +12,7 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/watch_server.h"
 #include "server/manager/impair/outcomes.h"
+#include "server/model/task/fault_injection.h"
 #include "server/net/tls/identity.h"
 
 enum {

@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "proto/task/provider.h"
 #include "scheduler/view/view.h"
+#include "server/model/task/provider.h"
 #include "storage/env/env.h"
 
 /* A zeroed struct means any worker except Fargate's. */

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 
 #include "proto/limits/ecs.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/manager/planning/planning.h"
+#include "server/model/task/provider.h"
 #include "server/services/autoscaling/api/tables.h"
 
 enum { EVERY_MS = 15 * 1000 };

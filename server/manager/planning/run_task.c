@@ -5,10 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
-#include "proto/task/task_override.h"
 #include "scheduler/placement/place.h"
 #include "server/api/command_build.h"
 #include "server/api/state/tables.h"
@@ -18,6 +16,8 @@
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/planning.h"
 #include "server/manager/planning/task_needs.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/task_override.h"
 
 /* Find the revision that a RunTask names. *out stays NULL if there is none; apply reports that. */
 static int find_definition(struct planning *planning, const char *text, State__TaskDefinition **out)

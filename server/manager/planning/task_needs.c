@@ -2,16 +2,16 @@
 
 #include <stdlib.h>
 
-#include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/channel.h"
-#include "proto/task/host_access.h"
-#include "proto/task/quantity.h"
-#include "proto/task/service_connect.h"
-#include "proto/task/task_network.h"
-#include "proto/task/task_requires.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/channel.h"
+#include "server/model/task/host_access.h"
+#include "server/model/task/quantity.h"
+#include "server/model/task/service_connect.h"
+#include "server/model/task/task_network.h"
+#include "server/model/task/task_requires.h"
 
 struct view_quantity *quantities_of(State__Quantity *const *from, size_t count)
 {

@@ -17,7 +17,7 @@ struct task_rules {
     Ecs__PlacementStrategy *const *strategies;
     const struct vpc_choice *network; /* NULL for no restriction. */
     bool uses_service_connect;        /* The task has a Service Connect proxy. */
-    bool uses_channel;                /* Its service has a channel (proto/task/channel.h). */
+    bool uses_channel;                /* Its service has a channel (server/model/task/channel.h). */
 };
 
 struct task_needs {

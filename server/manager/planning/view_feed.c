@@ -2,9 +2,6 @@
 
 #include <stdlib.h>
 
-#include "proto/task/attributes.h"
-#include "proto/task/target_health.h"
-#include "proto/task/task_network.h"
 #include "server/api/ecs/instance/flapping.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/operator/tables.h"
@@ -16,6 +13,9 @@
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
 #include "server/manager/planning/view_service.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/target_health.h"
+#include "server/model/task/task_network.h"
 
 /* ---- workers */
 

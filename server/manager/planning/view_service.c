@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "proto/task/task_network.h"
 #include "server/api/ecs/deployment/breaker_limits.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/zone_balance.h"
@@ -16,6 +15,7 @@
 #include "server/manager/planning/capacity.h"
 #include "server/manager/planning/task_needs.h"
 #include "server/manager/planning/view_shift.h"
+#include "server/model/task/task_network.h"
 
 /* The data that a deployment in the view borrows. */
 struct deployment_feed {

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/render.h"
 #include "server/consensus/core/visibility.h"
+#include "server/model/arn/arn.h"
 
 struct search {
     struct txn *txn;

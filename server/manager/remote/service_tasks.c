@@ -5,9 +5,9 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/interruption.h"
 #include "server/api/render.h"
 #include "server/consensus/core/visibility.h"
+#include "server/model/task/interruption.h"
 
 struct search {
     State__Service *service;

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/unpacking.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
@@ -13,6 +12,7 @@
 #include "server/base/mem.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/remote/find_task.h"
+#include "server/model/arn/arn.h"
 #include "server/net/tls/identity.h"
 #include "server/system/log.h"
 #include "server/system/random_bytes.h"

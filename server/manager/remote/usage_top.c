@@ -2,12 +2,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/names.h"
 #include "server/api/render.h"
 #include "server/base/hex.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/remote/usage_internal.h"
+#include "server/model/arn/arn.h"
 
 struct line {
     char task[2 * USAGES_ID_BYTES + 1];

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 #define MARKER_VARIABLE "CAIS_PROXY_IS_EXPORTED"

@@ -8,8 +8,8 @@
 #include <stdbool.h>
 #include <uv.h>
 
-#include "proto/doctor/findings.h"
 #include "proto/worker.pb-c.h"
+#include "server/model/doctor/findings.h"
 #include "server/worker/session/manager_link.h"
 #include "server/worker/session/manager_list.h"
 

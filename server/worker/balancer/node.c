@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/balancing/measurements.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/balancing/measurements.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/bind_trial.h"

@@ -9,10 +9,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "proto/balancing/measurements.h"
 #include "proto/codec/message.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/balancing/measurements.h"
 #include "server/net/local.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/bind_trial.h"

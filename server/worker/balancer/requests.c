@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/balancing/measurements.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/balancing/measurements.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/access_entry.h"

@@ -10,8 +10,8 @@
 #include <netinet/in.h>
 #include <stdbool.h>
 
-#include "proto/network/cidr.h"
-#include "proto/task/task_network.h"
+#include "server/model/network/cidr.h"
+#include "server/model/task/task_network.h"
 
 /* The targets reachable from a loopback address, as a list for an HAProxy condition. */
 #define SOURCE_REACHES "127.0.0.0/8 " VPC_ADDRESSES

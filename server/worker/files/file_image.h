@@ -1,5 +1,6 @@
 /*
- * Fetches a task's file that is stored as an image (format:image in proto/task/secret_file.h).
+ * Fetches a task's file that is stored as an image (format:image in
+ * server/model/task/secret_file.h).
  *
  * Both functions return NULL, or an error message that the caller frees.
  */

@@ -1,5 +1,5 @@
 /*
- * Provides the secrets that containers mount as files (proto/task/secret_file.h).
+ * Provides the secrets that containers mount as files (server/model/task/secret_file.h).
  *
  *   tasks/ID/private/CONTAINER.N.file     the stored bytes, from the agent (private_files.h)
  *   tasks/ID/volumes/@files/CONTAINER.N   what `cais task up` unpacks from them
@@ -13,7 +13,7 @@
  */
 #pragma once
 
-#include "proto/task/secret_file.h"
+#include "server/model/task/secret_file.h"
 #include "server/worker/spec/secrets.h"
 #include "server/worker/volumes/volumes.h"
 

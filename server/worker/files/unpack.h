@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "proto/task/secret_file.h"
 #include "server/base/bytes.h"
+#include "server/model/task/secret_file.h"
 
 /* Create `target`, on a file system that is limited to SECRET_FILES_MAX_MIB. `first_id` is the host
  * id of the container's root. For format:archive it is the archive's top directory. Return NULL, or

@@ -1,7 +1,7 @@
 #include "server/worker/firelens/router.h"
 
-#include "proto/logs/firelens.h"
 #include "server/base/mem.h"
+#include "server/model/logs/firelens.h"
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/network/network.h"
 #include "server/worker/oci/bundle.h"

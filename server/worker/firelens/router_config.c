@@ -3,10 +3,10 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "proto/logs/firelens.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/logs/firelens.h"
 
 enum { BUFFER_MB = 25 }; /* The ECS agent's Mem_Buf_Limit for a router without a memory limit. */
 

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/base/err.h"
 #include "server/base/list.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 #include "server/system/log.h"
 #include "server/worker/impair/fault_process.h"
 #include "server/worker/runtime/task_dir.h"

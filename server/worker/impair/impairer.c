@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/fault_injection.h"
 #include "server/base/mem.h"
+#include "server/model/task/fault_injection.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/system/procfs.h"

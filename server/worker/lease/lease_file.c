@@ -8,9 +8,9 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
-#include "proto/task/lease.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/lease.h"
 #include "server/system/clock.h"
 #include "server/system/procfs.h"
 #include "storage/files/file.h"

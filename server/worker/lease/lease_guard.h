@@ -8,8 +8,8 @@
 #pragma once
 
 #include "proto/supervise.pb-c.h"
-#include "proto/task/interruption.h"
 #include "server/base/scope.h"
+#include "server/model/task/interruption.h"
 
 #define LEASE_RAN_OUT_REASON                                                                       \
     LEASE_EXPIRED_PREFIX                                                                           \

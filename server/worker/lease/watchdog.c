@@ -13,9 +13,9 @@
 #include <sys/param.h>
 #include <sys/prctl.h>
 
-#include "proto/task/lease.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/lease.h"
 #include "server/system/log.h"
 #include "server/system/spawn.h"
 #include "server/worker/lease/lease_file.h"

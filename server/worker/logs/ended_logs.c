@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 #include "server/system/log.h"
 #include "server/worker/logs/shipping.h"
 #include "server/worker/runtime/tree.h"

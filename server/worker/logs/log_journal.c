@@ -8,10 +8,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "proto/task/short_id.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/utf8.h"
+#include "server/model/task/short_id.h"
 #include "server/system/clock.h"
 #include "storage/files/file.h"
 

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "proto/codec/unpacking.h"
-#include "proto/logs/log_events.h"
 #include "server/base/mem.h"
 #include "server/base/utf8.h"
+#include "server/model/logs/log_events.h"
 #include "server/worker/logs/log_marks.h"
 
 enum {

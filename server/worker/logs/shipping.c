@@ -6,11 +6,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
-#include "proto/logs/log_ids.h"
-#include "proto/task/service_connect.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/logs/log_ids.h"
+#include "server/model/task/service_connect.h"
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/directory.h"
 

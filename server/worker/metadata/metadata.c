@@ -6,12 +6,12 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "proto/task/provider.h"
 #include "server/base/err.h"
 #include "server/base/list.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/model/task/provider.h"
 #include "server/worker/metadata/api_proxy.h"
 #include "server/worker/metadata/metadata_credentials.h"
 #include "server/worker/metadata/metadata_listeners.h"

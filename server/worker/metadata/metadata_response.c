@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/json_name.h"
-#include "proto/task/task_definition.h"
-#include "proto/task/task_state.h"
 #include "server/base/crc32c.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/task_definition.h"
+#include "server/model/task/task_state.h"
 #include "server/worker/metadata/metadata_stats.h"
 #include "server/worker/network/network.h"
 #include "server/worker/runtime/task_dir.h"

@@ -6,9 +6,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/hex.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 #include "server/system/clock.h"
 #include "server/worker/supervisor/process.h"
 #include "storage/files/file.h"

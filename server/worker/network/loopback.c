@@ -3,9 +3,9 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-#include "proto/task/task_definition.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/task_definition.h"
 #include "server/worker/runtime/ports.h"
 
 enum { TRIES = 16, ADDRESSES = 1 << 23 };

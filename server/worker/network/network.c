@@ -15,12 +15,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/task/container_names.h"
-#include "proto/task/host_access.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/container_names.h"
+#include "server/model/task/host_access.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/network/filter/filter.h"

@@ -7,13 +7,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/network/cidr.h"
-#include "proto/task/host_access.h"
-#include "proto/task/short_id.h"
-#include "proto/task/task_network.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
+#include "server/model/task/host_access.h"
+#include "server/model/task/short_id.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_subnet.h"
 #include "storage/files/file.h"

@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
-#include "proto/task/docker_labels.h"
-#include "proto/task/task_definition.h"
 #include "server/base/crc32c.h"
 #include "server/base/mem.h"
 #include "server/base/rng.h"
+#include "server/model/network/cidr.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/task_definition.h"
 #include "server/worker/runtime/ports.h"
 
 struct binder {

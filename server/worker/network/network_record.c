@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_endpoint.h"

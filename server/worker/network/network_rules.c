@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
 #include "server/worker/network/network_namespace.h"
 
 /* A lab's clients have loopback addresses, to which a task could not reply. For the task's host

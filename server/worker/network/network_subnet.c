@@ -18,11 +18,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/task/task_network.h"
 #include "server/base/crc32c.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/runtime/tree.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"

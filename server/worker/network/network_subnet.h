@@ -28,9 +28,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/network/subnet_set.h"
 #include "server/base/bytes.h"
 #include "server/base/scope.h"
+#include "server/model/network/subnet_set.h"
 
 #define WORKER_NETS_PATH "/run/cais"
 

@@ -11,10 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/logs/firelens.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/logs/firelens.h"
 #include "server/worker/files/secret_mounts.h"
 #include "server/worker/firelens/router.h"
 #include "server/worker/firelens/router_config.h"

@@ -10,9 +10,9 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "proto/task/volume.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/volume.h"
 #include "server/worker/oci/bundle.h"
 #include "server/worker/oci/oci_environment.h"
 #include "server/worker/oci/oci_json.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/task/capability.h"
 #include "server/base/mem.h"
+#include "server/model/task/capability.h"
 #include "server/worker/oci/oci_environment.h"
 #include "server/worker/oci/oci_json.h"
 #include "server/worker/runtime/cgroup.h"

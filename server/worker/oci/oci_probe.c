@@ -14,11 +14,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/err.h"
 #include "server/base/hex.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 #include "server/worker/oci/probe_program.h"
 #include "server/worker/oci/task_setup.h"
 #include "server/worker/runtime/cgroup.h"

@@ -8,11 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 #include "server/system/clock.h"
 #include "server/system/spawn.h"
 #include "server/worker/files/secret_mounts.h"

@@ -1,5 +1,5 @@
 /*
- * Runs the command of proto/task/copy_command.h, inside `cais enter`.
+ * Runs the command of server/model/task/copy_command.h, inside `cais enter`.
  */
 #pragma once
 

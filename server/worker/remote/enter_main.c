@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "proto/codec/unpacking.h"
-#include "proto/task/copy_command.h"
 #include "server/base/mem.h"
 #include "server/base/scope.h"
+#include "server/model/task/copy_command.h"
 #include "server/worker/oci/oci.h"
 #include "server/worker/remote/control_client.h"
 #include "server/worker/remote/copy_files.h"

@@ -14,13 +14,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/bytes.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 #include "server/worker/runtime/cgroup_mount.h"
 #include "server/worker/runtime/cgroup_tree.h"
 #include "storage/files/directory.h"

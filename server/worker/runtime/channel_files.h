@@ -12,7 +12,7 @@
  */
 #pragma once
 
-#include "proto/task/channel.h"
+#include "server/model/task/channel.h"
 
 /* Return the path of the directory. The caller frees the result. */
 char *channel_files_path(const char *task_path);

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/logs/firelens.h"
-#include "proto/task/task_override.h"
 #include "server/base/list.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/task_override.h"
 #include "server/system/clock.h"
 #include "server/worker/runtime/api_get.h"
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "proto/task/task_requires.h"
+#include "server/model/task/task_requires.h"
 
 /* Official images. Their names may also be programs on the host, which would otherwise be run
  * there. */

@@ -11,9 +11,9 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/runtime/tree.h"
 #include "storage/files/directory.h"

@@ -13,10 +13,10 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "proto/arn/arn.h"
-#include "proto/task/channel.h"
 #include "proto/worker.pb-c.h"
 #include "server/base/rng.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/channel.h"
 #include "server/worker/spec/secrets.h"
 #include "server/worker/volumes/locations.h"
 

@@ -5,12 +5,12 @@
 #include <unistd.h>
 
 #include "proto/limits/rpc.h"
-#include "proto/task/task_network.h"
-#include "proto/task/task_override.h"
-#include "proto/task/task_requires.h"
 #include "server/base/err.h"
 #include "server/base/hex.h"
 #include "server/base/mem.h"
+#include "server/model/task/task_network.h"
+#include "server/model/task/task_override.h"
+#include "server/model/task/task_requires.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/files/secret_mounts.h"

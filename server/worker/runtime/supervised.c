@@ -8,10 +8,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proto/task/interruption.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/task/interruption.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/lease/lease_file.h"

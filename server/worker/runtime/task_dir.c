@@ -9,12 +9,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/task/short_id.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/short_id.h"
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/message_file.h"

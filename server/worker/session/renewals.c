@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "proto/task/lease.h"
 #include "server/base/mem.h"
+#include "server/model/task/lease.h"
 #include "server/system/log.h"
 
 struct renewal {

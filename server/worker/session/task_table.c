@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "server/base/bytes.h"
@@ -12,6 +11,7 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 #include "server/worker/session/report.h"
 
 enum { NO_PULL = 0 };

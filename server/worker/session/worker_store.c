@@ -15,7 +15,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/unpacking.h"
 #include "server/base/bytes.h"
 #include "server/base/endian.h"
@@ -25,6 +24,7 @@
 #include "server/base/rng.h"
 #include "server/base/text.h"
 #include "server/encryption/encryption.h"
+#include "server/model/arn/arn.h"
 #include "storage/env/env_rewrite.h"
 
 enum { META, TASKS, REPORTS, DEFINITIONS, DATABASES };

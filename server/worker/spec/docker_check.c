@@ -3,9 +3,9 @@
 #include <sys/param.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/docker_labels.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/docker_labels.h"
 
 enum {
     NS_PER_MS = 1000000,

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/attributes.h"
-#include "proto/task/capability.h"
 #include "server/base/mem.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/capability.h"
 
 static const struct {
     const char *noun;

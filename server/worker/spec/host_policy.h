@@ -1,15 +1,15 @@
 /*
  * Decides which host resources tasks may use, according to --allow-host-paths,
- * --allow-host-namespaces, --allow-devices and --allow-capabilities (proto/task/host_access.h).
- * Does no I/O: paths are compared as strings, and volumes/host_volumes.h ensures that no symlink
- * escapes them.
+ * --allow-host-namespaces, --allow-devices and --allow-capabilities
+ * (server/model/task/host_access.h). Does no I/O: paths are compared as strings, and
+ * volumes/host_volumes.h ensures that no symlink escapes them.
  */
 #pragma once
 
 #include <stdbool.h>
 
 #include "proto/supervise.pb-c.h"
-#include "proto/task/host_access.h"
+#include "server/model/task/host_access.h"
 
 /* All zeroes allows everything. */
 struct host_policy {

@@ -8,11 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
-#include "proto/task/secret.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/secret.h"
 #include "server/worker/supervisor/root.h"
 #include "storage/files/file.h"
 

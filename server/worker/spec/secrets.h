@@ -4,7 +4,7 @@
  * files in these directories:
  *
  *   --secrets DIR             `secrets` and `repositoryCredentials`:
- *     DIR/NAME                  from valueFrom, parsed by proto/task/secret.h; its STAGE and
+ *     DIR/NAME                  from valueFrom, parsed by server/model/task/secret.h; its STAGE and
  *                               VERSION are ignored
  *   --environment-files DIR   `environmentFiles`, and FireLens's configuration files:
  *     DIR/BUCKET/KEY            arn:aws:s3:::BUCKET/KEY

@@ -4,13 +4,13 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/logs/firelens.h"
-#include "proto/task/listen_variables.h"
-#include "proto/task/secret_file.h"
-#include "proto/task/volume.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/listen_variables.h"
+#include "server/model/task/secret_file.h"
+#include "server/model/task/volume.h"
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/network/network.h"
 #include "server/worker/spec/aws_data.h"

@@ -4,14 +4,14 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "proto/logs/firelens.h"
-#include "proto/logs/log_events.h"
-#include "proto/logs/log_options.h"
-#include "proto/task/aws_times.h"
-#include "proto/task/exit_codes.h"
-#include "proto/task/health_command.h"
-#include "proto/task/task_definition.h"
 #include "server/base/mem.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/logs/log_events.h"
+#include "server/model/logs/log_options.h"
+#include "server/model/task/aws_times.h"
+#include "server/model/task/exit_codes.h"
+#include "server/model/task/health_command.h"
+#include "server/model/task/task_definition.h"
 
 enum { RESTART_S = 300 }; /* ECS's default restartAttemptPeriod. */
 

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "proto/limits/ecs.h"
-#include "proto/logs/firelens.h"
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/task_network.h"
 
 static int index_of(const Supervise__Spec *spec, const char *name)
 {

@@ -10,13 +10,13 @@
 #include <unistd.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/docker_labels.h"
-#include "proto/task/image_volumes.h"
-#include "proto/task/restart_rule.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/scope.h"
 #include "server/base/text.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/image_volumes.h"
+#include "server/model/task/restart_rule.h"
 #include "server/system/clock.h"
 #include "server/worker/logs/error_line.h"
 #include "server/worker/runtime/cgroup.h"

@@ -32,7 +32,7 @@ void control_init(struct control *control);
 /* Complete the pending request, if there is one. `problem` is NULL if it has succeeded. */
 void control_complete(struct control *control, const char *problem);
 
-/* Return whether the container starts only with a client (proto/task/attach.h). */
+/* Return whether the container starts only with a client (server/model/task/attach.h). */
 bool control_needs_client(const Supervise__Container *spec);
 
 /* Call before starting the container. Return true if it must wait for its client. If that has not

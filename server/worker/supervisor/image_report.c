@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "proto/task/docker_labels.h"
-#include "proto/task/image_volumes.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/image_volumes.h"
 #include "server/worker/volumes/volumes.h"
 
 enum { KEPT_BYTES_MAX = 900 }; /* Managers cut a reason at 1,024 bytes. */

@@ -1,5 +1,6 @@
 /*
- * What a container's report says about its image's VOLUME paths (proto/task/image_volumes.h).
+ * What a container's report says about its image's VOLUME paths
+ * (server/model/task/image_volumes.h).
  */
 #pragma once
 

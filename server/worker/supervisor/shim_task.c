@@ -7,11 +7,11 @@
 #include <unistd.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/docker_labels.h"
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/task_network.h"
 #include "server/system/clock.h"
 #include "server/worker/firelens/router.h"
 #include "server/worker/network/connect/connect_proxy.h"

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/docker_labels.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/docker_labels.h"
 #include "server/system/procfs.h"
 #include "storage/files/file.h"
 

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "proto/task/docker_labels.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
+#include "server/model/task/docker_labels.h"
 #include "server/worker/images/image_view.h"
 #include "server/worker/supervisor/root.h"
 #include "storage/files/file.h"

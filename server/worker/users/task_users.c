@@ -6,13 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "proto/task/capability.h"
-#include "proto/task/docker_labels.h"
-#include "proto/task/secret_file.h"
-#include "proto/task/task_definition.h"
-#include "proto/task/volume.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/capability.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/secret_file.h"
+#include "server/model/task/task_definition.h"
+#include "server/model/task/volume.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/users/id_range.h"
 #include "server/worker/users/oci_user.h"

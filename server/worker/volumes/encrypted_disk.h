@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-#include "proto/task/lab_encryption.h"
+#include "server/model/task/lab_encryption.h"
 
 /* Create the key, if there is none and this machine can have such disks. Returns 0 or -errno. */
 int encrypted_disk_create_key(const char *lab);

@@ -8,9 +8,9 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "proto/task/volume_pool.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/volume_pool.h"
 #include "server/system/program.h"
 #include "server/worker/volumes/file_system_settings.h"
 #include "storage/files/file.h"

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/efs/efs_volume.h"
-#include "proto/task/lab_encryption.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/lab_encryption.h"
 
 enum {
     TIMEOUT_S = 30,

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "proto/doctor/findings.h"
+#include "server/model/doctor/findings.h"
 
 #define POOL_CHECK   "pool"
 #define POOL_SUBJECT "file system pool" /* All workers use it, so that equal findings merge. */

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "proto/doctor/findings.h"
+#include "server/model/doctor/findings.h"
 #include "server/worker/volumes/file_system_settings.h"
 
 struct pool_check;

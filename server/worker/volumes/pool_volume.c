@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/volume_name.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/volume_name.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/file_systems.h"
 #include "storage/files/directory.h"

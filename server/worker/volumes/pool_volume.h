@@ -1,13 +1,13 @@
 /*
- * A worker's side of shared volumes in the file system pool (proto/task/volume_pool.h). A task
- * mounts one like a file system of the EFS API (file_systems.h).
+ * A worker's side of shared volumes in the file system pool (server/model/task/volume_pool.h). A
+ * task mounts one like a file system of the EFS API (file_systems.h).
  *
  * Functions that return a string return NULL, or an error message that the caller frees.
  */
 #pragma once
 
 #include "proto/supervise.pb-c.h"
-#include "proto/task/volume_pool.h"
+#include "server/model/task/volume_pool.h"
 #include "server/worker/volumes/file_system_settings.h"
 
 /* Return the assignment's entry for a volume, or NULL if that is not in the pool. */

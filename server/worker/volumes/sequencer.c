@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/logs/firelens.h"
 #include "server/base/list.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/logs/firelens.h"
 #include "server/system/log.h"
 #include "server/worker/firelens/router.h"
 #include "server/worker/session/report.h"

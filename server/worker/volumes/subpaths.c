@@ -6,9 +6,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/task/volume.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/volume.h"
 #include "server/worker/volumes/host_volumes.h"
 
 #define PART_PATH  "%s/volumes/%s@part.%zu"

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/volume.h"
 #include "server/base/mem.h"
+#include "server/model/task/volume.h"
 #include "server/worker/volumes/mounts.h"
 
 struct search {

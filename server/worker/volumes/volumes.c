@@ -13,10 +13,10 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/volume.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/volume.h"
 #include "server/system/program.h"
 #include "server/worker/files/secret_mounts.h"
 #include "server/worker/images/image_view.h"

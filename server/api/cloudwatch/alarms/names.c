@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 
 static const char *const states[] = {
     [STATE__ALARM_STATE__ALARM_INSUFFICIENT_DATA] = "INSUFFICIENT_DATA",

@@ -1,6 +1,5 @@
 /* Applies a network change: runs its operation on the inventory, checks the quotas, and writes the
  * difference. */
-#include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/instances/instance.h"
@@ -11,6 +10,7 @@
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ec2/tables.h"
 #include "server/api/kit/tables_write.h"
+#include "server/model/task/task_network.h"
 
 enum {
     /* Workers receive the layout in one message with the rest of the map. */

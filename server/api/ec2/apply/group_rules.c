@@ -1,12 +1,12 @@
 /* Security group rules. A rule is identified by its id, or by all its members except the
  * description. */
-#include "proto/task/task_network.h"
 #include "server/api/access.h"
 #include "server/api/ec2/apply/permissions.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/inventory/endpoints.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/render.h"
+#include "server/model/task/task_network.h"
 
 /* One group's rules in one direction, and the change being made to them. */
 struct rule_set {

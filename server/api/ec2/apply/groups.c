@@ -1,9 +1,9 @@
 /* Security groups. Their rules are in group_rules.c. */
 #include <strings.h>
 
-#include "proto/task/task_network.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/render.h"
+#include "server/model/task/task_network.h"
 
 Vpc__Resource *group_named(const struct inventory *inventory, const char *vpc_id, const char *name)
 {

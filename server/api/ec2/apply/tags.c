@@ -1,9 +1,9 @@
 /* Tags of network resources. Unlike ECS, EC2 allows any characters in them. */
 #include "proto/limits/ecs.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/kit/tag_list.h"
 #include "server/base/text.h"
+#include "server/model/task/task_network.h"
 
 enum { RESOURCES_MAX = 1000 };
 

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_merge.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/instances/instance.h"
@@ -13,6 +12,7 @@
 #include "server/api/kit/paging.h"
 #include "server/api/text.h"
 #include "server/base/must.h"
+#include "server/model/network/map_merge.h"
 
 enum { PAGE_MIN = 5, PAGE_MAX = 1000, IDS_MAX = 1000, MEMBER_NAME_BYTES = 64 };
 

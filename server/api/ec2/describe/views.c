@@ -1,11 +1,11 @@
 #include "server/api/ec2/describe/views.h"
 
-#include "proto/task/task_network.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/ec2/launch_templates/launch.h"
 #include "server/api/ec2/map/layout.h"
 #include "server/api/render.h"
+#include "server/model/task/task_network.h"
 
 enum { RESERVED_ADDRESSES = 5 }; /* Addresses that AWS reserves in each subnet. */
 

@@ -8,10 +8,10 @@
 #pragma once
 
 #include "proto/ec2_instance.pb-c.h"
-#include "proto/network/worker_groups.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/kit/rules.h"
 #include "server/api/render.h"
+#include "server/model/network/worker_groups.h"
 
 /* ---- requests (request.c) */
 

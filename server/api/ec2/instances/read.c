@@ -1,8 +1,8 @@
 /* Describes instances, their attributes and their types. */
-#include "proto/task/attributes.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/instances/instance.h"
 #include "server/api/text.h"
+#include "server/model/task/attributes.h"
 #include "server/services/autoscaling/api/tables.h"
 #include "storage/record.h"
 

@@ -3,10 +3,10 @@
 #include <ctype.h>
 #include <zlib.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/base64.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 
 #define BLANKS   " \t"
 #define QUOTES   "\\\"'"

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/network/worker_groups.h"
 #include "server/api/ecs/references.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
@@ -11,6 +10,7 @@
 #include "server/api/hooks.h"
 #include "server/api/kit/fields.h"
 #include "server/base/text.h"
+#include "server/model/network/worker_groups.h"
 
 struct search {
     struct txn *txn;

@@ -8,11 +8,11 @@
 #include <errno.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/describe/describe.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/kit/paging.h"
+#include "server/model/task/task_network.h"
 
 enum {
     PAGE_MIN = 5,

@@ -1,7 +1,7 @@
 #include "server/api/ec2/interfaces/task_attachment.h"
 
-#include "proto/task/attributes.h"
-#include "proto/task/task_network.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/task_network.h"
 
 int attaching_init(struct apply *a, const Ecs__NetworkConfiguration *network, struct attaching *out)
 {

@@ -2,15 +2,15 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/network/cidr.h"
-#include "proto/task/attributes.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/task_network.h"
 
 /* ---- when a deployment starts */
 

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/render.h"
 #include "server/base/bytes.h"
+#include "server/model/task/task_network.h"
 
 struct vpc_names vpc_names_of(const Ecs__NetworkConfiguration *network)
 {

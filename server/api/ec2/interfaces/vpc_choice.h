@@ -84,6 +84,7 @@ const struct chosen_subnet *vpc_choice_subnet(const struct vpc_choice *choice, c
  * default subnet. The caller frees the result. */
 Network__Attachment *vpc_choice_attachment(const struct vpc_choice *choice, const char *zone);
 
-/* Return an expression in the cluster query language (proto/cluster_query/query.h) that matches
- * workers in the subnets' zones, or NULL if any worker will do. The caller frees the result. */
+/* Return an expression in the cluster query language (server/model/cluster_query/query.h) that
+ * matches workers in the subnets' zones, or NULL if any worker will do. The caller frees the
+ * result. */
 char *vpc_choice_expression(const struct vpc_choice *choice);

@@ -3,11 +3,11 @@
 #include <inttypes.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/inventory/endpoints.h"
 #include "server/api/ec2/inventory/records.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/task_network.h"
 
 #define TWELVE_DIGITS UINT64_C(0xffffffffffff)
 

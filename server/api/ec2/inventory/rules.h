@@ -5,8 +5,8 @@
 #pragma once
 
 #include "proto/ec2.pb-c.h"
-#include "proto/network/cidr.h"
 #include "server/api/ec2/inventory/inventory.h"
+#include "server/model/network/cidr.h"
 
 enum { PROTOCOL_ALL = -1, PORT_ANY = -1 };
 

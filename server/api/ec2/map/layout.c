@@ -4,8 +4,6 @@
 #include <errno.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/service_connect.h"
-#include "proto/task/task_network.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ec2/inventory/defaults.h"
 #include "server/api/ec2/inventory/records.h"
@@ -16,6 +14,8 @@
 #include "server/api/render.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/service_connect.h"
+#include "server/model/task/task_network.h"
 #include "storage/record.h"
 
 enum { LEVEL_NAT_ZONES = 4 };

@@ -4,9 +4,9 @@
 #include <sys/param.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_scope.h"
 #include "server/base/mem.h"
 #include "server/base/sorted.h"
+#include "server/model/network/map_scope.h"
 
 #define PUT_LAST(array, count, item)                                                               \
     ((array) = message_array_grow((array), (count), sizeof *(array)), (array)[count] = (item))

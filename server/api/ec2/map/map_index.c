@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_merge.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/sorted.h"
+#include "server/model/network/map_merge.h"
 #include "storage/record.h"
 
 enum { HISTORY_MIN = 10 * MAP_CHANGES_KEPT }; /* Up to twice as many changes are remembered. */

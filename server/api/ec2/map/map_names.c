@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/member.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/record_cache.h"
 #include "server/base/mem.h"
+#include "server/model/task/member.h"
 
 /* *out is "" if the task has no address. It is valid until the command has been applied. */
 static int find_address(struct apply *a, const State__Task *task, const State__TaskStatus *status,

@@ -1,5 +1,5 @@
 /*
- * The host names of services' members (proto/task/member.h) in the network map's layout.
+ * The host names of services' members (server/model/task/member.h) in the network map's layout.
  *
  * A name exists from its member's first task until the service is INACTIVE. Its address is that of
  * the task's interface with awsvpc, and otherwise the worker's, where the task's ports are.

@@ -1,7 +1,7 @@
 /* Selects a worker's part from the leader's copy of the network map (map_index.h). */
-#include "proto/network/map_scope.h"
 #include "server/api/ec2/map/map_index.h"
 #include "server/base/sorted.h"
+#include "server/model/network/map_scope.h"
 
 void map_pack(const Network__Map *map, struct buffer *out)
 {

@@ -2,14 +2,14 @@
 #include <stdlib.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
-#include "proto/network/map_merge.h"
-#include "proto/network/map_scope.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/render.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/network/cidr.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/network/map_scope.h"
+#include "server/model/task/task_network.h"
 #include "storage/record.h"
 
 const struct record_table map_member_table = {.id = TABLE_NETWORK_MEMBER,

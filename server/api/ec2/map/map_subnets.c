@@ -1,7 +1,7 @@
 #include "server/api/ec2/map/map_subnets.h"
 
-#include "proto/network/subnet_set.h"
 #include "server/base/err.h"
+#include "server/model/network/subnet_set.h"
 #include "storage/record.h"
 
 static struct key key_of(uint32_t subnet)

@@ -3,9 +3,6 @@
 #include <errno.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/virtual_address.h"
-#include "proto/task/container_names.h"
-#include "proto/task/docker_labels.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_write.h"
@@ -16,6 +13,9 @@
 #include "server/api/render.h"
 #include "server/api/state/record_cache.h"
 #include "server/base/mem.h"
+#include "server/model/network/virtual_address.h"
+#include "server/model/task/container_names.h"
+#include "server/model/task/docker_labels.h"
 
 static void virtual_free(Network__VirtualService *service)
 {

@@ -1,5 +1,6 @@
 /*
- * Services with virtual addresses (proto/network/virtual_address.h) in the network map's layout.
+ * Services with virtual addresses (server/model/network/virtual_address.h) in the network map's
+ * layout.
  *
  * A record exists from the creation of its service until that is INACTIVE. Except for the first,
  * these functions do nothing for a service without one.

@@ -4,15 +4,15 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_scope.h"
-#include "proto/network/worker_groups.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_subnets.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/record_cache.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_scope.h"
+#include "server/model/network/worker_groups.h"
+#include "server/model/task/task_network.h"
 
 enum { BATCH_MEMBERS = 128 };
 

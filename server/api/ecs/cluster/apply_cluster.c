@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/acm/apply_order.h"
 #include "server/api/cloudwatch/alarms/parents.h"
 #include "server/api/ec2/map/map_write.h"
@@ -21,6 +20,7 @@
 #include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/apply.h"
+#include "server/model/arn/arn.h"
 
 int apply_bootstrap(struct apply *a, const void *message)
 {

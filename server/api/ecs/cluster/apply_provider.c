@@ -6,7 +6,6 @@
 
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
@@ -17,6 +16,7 @@
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 #include "server/base/mem.h"
+#include "server/model/task/provider.h"
 
 static int invalid(struct apply *a, const char *text)
 {

@@ -1,6 +1,5 @@
 /* TagResource, UntagResource. */
 #include "proto/limits/ecs.h"
-#include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"
 #include "server/api/ecs/service/tag_rules.h"
@@ -10,6 +9,7 @@
 #include "server/api/kit/tags.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/tables_write.h"
+#include "server/model/task/service_tags.h"
 
 enum { LEVEL_PROVIDER_AND_SET_TAGS = 3 };
 

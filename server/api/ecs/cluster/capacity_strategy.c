@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "proto/limits/ecs.h"
-#include "proto/task/fargate.h"
-#include "proto/task/provider.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/model/task/fargate.h"
+#include "server/model/task/provider.h"
+#include "server/model/task/task_network.h"
 
 static int invalid(struct apply *a, const char *text)
 {

@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "proto/task/provider.h"
 #include "server/api/state/apply_internal.h"
+#include "server/model/task/provider.h"
 
 /* Return whether the provider is associated with the cluster. */
 bool cluster_has_provider(const State__Cluster *cluster, const char *name);

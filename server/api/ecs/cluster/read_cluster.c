@@ -1,15 +1,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/api.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
 #include "server/base/err.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/provider.h"
 
 /* Members that DescribeClusters returns only if they are in `include`. */
 struct included {

@@ -4,12 +4,12 @@
 
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/model/task/provider.h"
 
 /* ---- one provider */
 

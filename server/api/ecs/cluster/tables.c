@@ -1,9 +1,9 @@
 /* Clusters, their counts, and capacity providers. */
-#include "server/api/ecs/tables.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/references.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/model/task/provider.h"
 #include "storage/record.h"
 
 const struct record_table cluster_table = {TABLE_CLUSTER, &state__cluster__descriptor,

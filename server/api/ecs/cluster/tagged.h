@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "proto/arn/arn_resource.h"
 #include "proto/state.pb-c.h"
+#include "server/model/arn/arn_resource.h"
 #include "storage/env/env.h"
 
 struct tagged {

@@ -2,14 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/arn/arn_resource.h"
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/kit/fields.h"
+#include "server/model/arn/arn.h"
+#include "server/model/arn/arn_resource.h"
 
 enum { SETTINGS_PAGE_MAX = 10 };
 

@@ -3,13 +3,13 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/provider.h"
 
 /* ---- strategies */
 

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "proto/limits/cloud_map.h"
-#include "proto/task/service_connect.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/service/service.h"
+#include "server/model/task/service_connect.h"
 
 #define invalid(a, ...) apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, __VA_ARGS__)
 

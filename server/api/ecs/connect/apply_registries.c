@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/service_connect.h"
 #include "server/api/cloudmap/tables_write.h"
 #include "server/api/ecs/connect/apply.h"
 #include "server/api/ecs/connect/connect.h"
+#include "server/model/task/service_connect.h"
 
 /* The registries that a service still needs. */
 struct registry_set {

@@ -2,10 +2,10 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "proto/task/service_connect.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/render.h"
 #include "server/base/mem.h"
+#include "server/model/task/service_connect.h"
 
 enum { HTTP_IDLE_S = 300, TCP_IDLE_S = 3600, REQUEST_S = 15 }; /* ECS's defaults. */
 

@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "proto/task/service_connect.h"
 #include "server/api/cloudmap/endpoints.h"
+#include "server/model/task/service_connect.h"
 
 struct connect_targets {
     const Discovery__Instance *instances[CONNECT_TARGETS_MAX];

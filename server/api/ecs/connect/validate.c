@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "proto/limits/ecs.h"
-#include "proto/task/service_connect.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/checks.h"
 #include "server/api/ecs/connect/connect.h"
+#include "server/model/task/service_connect.h"
 
 #define SERVICES_PREFIX "serviceConnectConfiguration.services."
 

@@ -2,11 +2,7 @@
  */
 #include <stdlib.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/quantity.h"
-#include "proto/task/task_definition.h"
-#include "proto/task/task_network.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/definition/like_aws.h"
@@ -15,6 +11,10 @@
 #include "server/api/operator/settings/stored.h"
 #include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/quantity.h"
+#include "server/model/task/task_definition.h"
+#include "server/model/task/task_network.h"
 
 enum {
     /* Limited because each is checked against the ports in use on a worker. */

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "proto/logs/firelens.h"
-#include "proto/task/fargate.h"
 #include "server/api/logs/names.h"
 #include "server/base/text.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/fargate.h"
 
 #define NEEDS_ROLE "Fargate requires task definition to have execution role ARN to support "
 

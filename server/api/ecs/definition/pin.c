@@ -1,12 +1,12 @@
 #include "server/api/ecs/definition/pin.h"
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 
 /* The caller frees *out_family, whatever the result. */
 static bool parse_unpinned(const char *text, char **out_family)

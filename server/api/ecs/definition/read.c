@@ -1,14 +1,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/efs/efs_volume.h"
 #include "proto/limits/api.h"
 #include "proto/limits/names.h"
-#include "proto/task/empty_lists.h"
-#include "proto/task/exit_codes.h"
-#include "proto/task/fargate.h"
-#include "proto/task/task_requires.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
@@ -16,6 +10,12 @@
 #include "server/api/render.h"
 #include "server/base/endian.h"
 #include "server/base/err.h"
+#include "server/model/arn/arn.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/empty_lists.h"
+#include "server/model/task/exit_codes.h"
+#include "server/model/task/fargate.h"
+#include "server/model/task/task_requires.h"
 
 /* Any machine can run the definition, but Fargate supports only some sizes. */
 static void add_compatibilities(Ecs__TaskDefinition *definition)

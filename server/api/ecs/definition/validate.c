@@ -1,22 +1,22 @@
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/efs/efs_volume.h"
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
 #include "proto/limits/rpc.h"
-#include "proto/task/container_names.h"
-#include "proto/task/docker_labels.h"
-#include "proto/task/fargate.h"
-#include "proto/task/listen_variables.h"
-#include "proto/task/quantity.h"
-#include "proto/task/secret_file.h"
-#include "proto/task/task_definition.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/container_names.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/fargate.h"
+#include "server/model/task/listen_variables.h"
+#include "server/model/task/quantity.h"
+#include "server/model/task/secret_file.h"
+#include "server/model/task/task_definition.h"
 
 enum { EPHEMERAL_GIB_MIN = 21, EPHEMERAL_GIB_MAX = 200 };
 

@@ -7,9 +7,9 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/logs/firelens.h"
 #include "server/api/ecs/checks.h"
+#include "server/model/arn/arn.h"
+#include "server/model/logs/firelens.h"
 
 enum {
     KEY_BYTES = 255,

@@ -1,19 +1,19 @@
 /*
  * Validates a task definition's container isolation settings: volumes, devices, limits and
- * capabilities. Workers with --runtime runc enforce them (proto/task/task_requires.h).
+ * capabilities. Workers with --runtime runc enforce them (server/model/task/task_requires.h).
  */
 #include <arpa/inet.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/capability.h"
-#include "proto/task/host_access.h"
-#include "proto/task/volume.h"
 #include "server/api/ecs/checks.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/capability.h"
+#include "server/model/task/host_access.h"
+#include "server/model/task/volume.h"
 
 /* ---- volumes */
 

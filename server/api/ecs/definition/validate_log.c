@@ -3,11 +3,11 @@
  */
 #include <string.h>
 
-#include "proto/logs/log_events.h"
-#include "proto/logs/log_options.h"
 #include "server/api/ecs/checks.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
+#include "server/model/logs/log_events.h"
+#include "server/model/logs/log_options.h"
 
 enum { OPTIONS_MAX = 12 };
 

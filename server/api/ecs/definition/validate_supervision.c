@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
-#include "proto/task/health_command.h"
-#include "proto/task/task_network.h"
 #include "server/api/ecs/checks.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/health_command.h"
+#include "server/model/task/task_network.h"
 
 enum { IGNORED_EXIT_CODES_MAX = 50 };
 

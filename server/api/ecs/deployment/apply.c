@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/task_network.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/deployment/apply.h"
@@ -21,6 +20,7 @@
 #include "server/api/volumes/waits.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
+#include "server/model/task/task_network.h"
 
 enum {
     EVENT_TASKS_MAX = 50, /* Maximum tasks listed in one event; the rest are only counted. */

@@ -5,7 +5,6 @@
  */
 #include <string.h>
 
-#include "proto/task/docker_labels.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/tables.h"
@@ -15,6 +14,7 @@
 #include "server/api/state/tables_write.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/docker_labels.h"
 
 enum { LEVEL_IMAGES = 2, LEVEL_INHERITED_IMAGES = 4 };
 

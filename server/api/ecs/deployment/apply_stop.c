@@ -2,10 +2,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/tables.h"
+#include "server/model/arn/arn.h"
 
 static int refuse_not_found(struct apply *a)
 {

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/deployment/alarms.h"
@@ -16,6 +15,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/model/arn/arn.h"
 
 enum { DEPLOYMENTS_PER_PAGE = 20 }; /* Default page size; the maximum is 100. */
 

@@ -1,11 +1,11 @@
 /* Validates deployment strategies, and requests for deployments and revisions. */
 #include <math.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 
 enum {
     BAKE_MINUTES_MAX = 1440,

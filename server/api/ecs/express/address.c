@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/model/balancing/node_addresses.h"
 
 enum {
     HTTP_PORT = 80,

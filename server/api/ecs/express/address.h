@@ -4,7 +4,7 @@
  * AWS shares one load balancer between all Express services and routes by host name. That needs DNS
  * servers that know these names, and users without one could reach nothing. So in Cais each service
  * has its own load balancer, and also its own port where nodes use one address for several load
- * balancers (proto/balancing/node_addresses.h).
+ * balancers (server/model/balancing/node_addresses.h).
  */
 #pragma once
 

@@ -4,15 +4,15 @@
  */
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/address.h"
 #include "server/api/ecs/express/desired.h"
 #include "server/api/ecs/express/groups.h"
 #include "server/api/elbv2/words.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/task_network.h"
 
 #define DEFAULT_CLUSTER "default"
 

@@ -1,10 +1,10 @@
 /* Finds the next request needed to delete an Express service's resources. */
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
 #include "server/api/ecs/express/groups.h"
 #include "server/api/ecs/tables.h"
+#include "server/model/arn/arn.h"
 
 /* Revisions of the service's family that remain to be removed. */
 struct leftovers {

@@ -2,15 +2,15 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
-#include "proto/task/empty_lists.h"
-#include "proto/task/task_definition.h"
-#include "proto/task/task_network.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/state/zones.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/empty_lists.h"
+#include "server/model/task/task_definition.h"
+#include "server/model/task/task_network.h"
 
 /* ECS's defaults for an Express service. */
 #define DEFAULT_CPU         "256"

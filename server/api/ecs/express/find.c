@@ -1,11 +1,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/application_autoscaling/tables.h"
 #include "server/api/ecs/express/express.h"
+#include "server/model/arn/arn.h"
 
 /* With a hyphen and 16 digits, this adds up to BALANCING_NAME_CHARS. */
 enum { READABLE_CHARS = 15 };

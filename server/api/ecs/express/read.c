@@ -1,15 +1,15 @@
 /* Renders Express services. */
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/task/empty_lists.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/address.h"
 #include "server/api/ecs/express/desired.h"
 #include "server/api/ecs/express/groups.h"
 #include "server/api/ecs/tables.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/empty_lists.h"
 
 /* ---- a revision */
 

@@ -2,14 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
-#include "proto/network/worker_groups.h"
-#include "proto/task/attributes.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/network/worker_groups.h"
+#include "server/model/task/attributes.h"
 
 static int find_target(struct apply *a, uint64_t cluster_seq, const char *target,
                        struct loaded **out)

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/names.h"
 #include "proto/limits/rpc.h"
 #include "server/api/ec2/map/map_write.h"
@@ -15,6 +14,7 @@
 #include "server/api/hooks.h"
 #include "server/api/state/tables_write.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 
 static int invalid(struct apply *a, const char *text)
 {

@@ -3,9 +3,9 @@
  */
 #include <stdlib.h>
 
-#include "proto/task/attributes.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
+#include "server/model/task/attributes.h"
 
 struct groups {
     char **names;

@@ -2,15 +2,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/api.h"
-#include "proto/task/attributes.h"
-#include "proto/task/provider.h"
-#include "proto/task/quantity.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/provider.h"
+#include "server/model/task/quantity.h"
 
 const char *render_worker_status(State__WorkerStatus status)
 {

@@ -3,14 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/api.h"
-#include "proto/task/attributes.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
 #include "server/base/endian.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/attributes.h"
 
 /* Takes ownership of `target`, an ARN. */
 static Ecs__Attribute *attribute_new(const char *name, const char *value, char *target)

@@ -1,10 +1,10 @@
 /* Validates requests for container instances and their attributes. */
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/attributes.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
 #include "server/base/text.h"
+#include "server/model/task/attributes.h"
 
 static void check_filter(struct check *check, const char *filter)
 {

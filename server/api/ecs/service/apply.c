@@ -2,10 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
-#include "proto/network/cidr.h"
-#include "proto/task/service_tags.h"
 #include "server/api/ec2/map/map_virtual.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
@@ -23,6 +20,9 @@
 #include "server/api/hooks.h"
 #include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
+#include "server/model/arn/arn.h"
+#include "server/model/network/cidr.h"
+#include "server/model/task/service_tags.h"
 
 /* ECS's defaults for a REPLICA service. */
 enum {

@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ecs/api.h"
@@ -21,6 +20,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
+#include "server/model/arn/arn.h"
 
 static int invalid(struct apply *a, const char *text)
 {

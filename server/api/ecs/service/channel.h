@@ -7,7 +7,7 @@
 #pragma once
 
 #include "proto/state.pb-c.h"
-#include "proto/task/channel.h"
+#include "server/model/task/channel.h"
 
 struct apply;
 struct txn;

@@ -5,9 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/task/provider.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/ecs/express/express.h"
@@ -16,6 +14,8 @@
 #include "server/api/ecs/service/zone_balance.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/provider.h"
 
 /* State while building a service's response. Deployments are visited oldest first and reordered at
  * the end. */

@@ -2,10 +2,10 @@
 
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
-#include "proto/task/volume.h"
 #include "server/api/ecs/checks.h"
 #include "server/api/state/apply_internal.h"
 #include "server/base/text.h"
+#include "server/model/task/volume.h"
 
 /* An image file on ext4 must be smaller than 16 TiB. The other two are EBS's limits. */
 enum { SIZE_GIB_MAX = 16383, IOPS_MAX = 256000, THROUGHPUT_MAX = 2000 };

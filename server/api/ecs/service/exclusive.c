@@ -1,12 +1,12 @@
 #include "server/api/ecs/service/exclusive.h"
 
-#include "proto/task/service_tags.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/tag_rules.h"
 #include "server/api/render.h"
 #include "server/api/volumes/policy.h"
 #include "server/api/volumes/tables.h"
 #include "server/base/text.h"
+#include "server/model/task/service_tags.h"
 
 #define EXCLUSIVE_TAG "cais:exclusive"
 

@@ -4,8 +4,6 @@
 #include <string.h>
 
 #include "proto/limits/ecs.h"
-#include "proto/task/task_definition.h"
-#include "proto/task/task_network.h"
 #include "server/api/ecs/deployment/shift_source.h"
 #include "server/api/ecs/express/express.h"
 #include "server/api/ecs/service/apply.h"
@@ -14,6 +12,8 @@
 #include "server/api/elbv2/listener/forward_share.h"
 #include "server/api/elbv2/targets.h"
 #include "server/base/mem.h"
+#include "server/model/task/task_definition.h"
+#include "server/model/task/task_network.h"
 
 enum { LEVEL_LOAD_BALANCERS = 2 };
 

@@ -1,13 +1,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/provider.h"
 
 enum { SERVICES_PER_PAGE = 10 }; /* Default page size of ECS ListServices; the maximum is 100. */
 

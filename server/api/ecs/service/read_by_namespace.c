@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/model/arn/arn.h"
 
 enum { SERVICES_PER_PAGE = 10 }; /* Default page size; the maximum is 100. */
 

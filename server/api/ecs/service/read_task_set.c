@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/render.h"
+#include "server/model/arn/arn.h"
 
 /* ---- one task set */
 

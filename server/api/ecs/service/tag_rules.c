@@ -3,13 +3,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/network/virtual_address.h"
-#include "proto/task/provider.h"
-#include "proto/task/service_tags.h"
-#include "proto/task/task_network.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/volumes/policy.h"
+#include "server/model/network/virtual_address.h"
+#include "server/model/task/provider.h"
+#include "server/model/task/service_tags.h"
+#include "server/model/task/task_network.h"
 
 enum { MEMBERS_NAME_CHARS = 58 }; /* NAME-4999 must be one DNS label. */
 

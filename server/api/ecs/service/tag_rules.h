@@ -1,5 +1,5 @@
 /*
- * Which settings of a service go together with its cais: tags (proto/task/service_tags.h).
+ * Which settings of a service go together with its cais: tags (server/model/task/service_tags.h).
  */
 #pragma once
 

@@ -1,11 +1,11 @@
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/service_tags.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
 #include "server/api/ecs/deployment/alarms.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/zone_balance.h"
+#include "server/model/task/service_tags.h"
 
 enum { MAXIMUM_PERCENT = 200, MINIMUM_HEALTHY_PERCENT = 100 }; /* ECS's defaults. */
 enum { ALARMS_MAX = 100, ALARM_NAME_CHARS = 255 };

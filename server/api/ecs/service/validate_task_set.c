@@ -1,9 +1,9 @@
 #include <stdlib.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/checks.h"
+#include "server/model/arn/arn.h"
 
 static void check_task_set(struct check *check, const char *task_set)
 {

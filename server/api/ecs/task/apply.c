@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/problem.h"
 #include "proto/limits/ecs.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
@@ -13,6 +12,7 @@
 #include "server/api/ecs/task/apply.h"
 #include "server/api/state/tables_write.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 
 static int invalid(struct apply *a, const char *text)
 {

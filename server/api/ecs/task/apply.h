@@ -3,9 +3,9 @@
  */
 #pragma once
 
-#include "proto/task/provider.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/task/task_tags.h"
+#include "server/model/task/provider.h"
 
 /* ---- tasks and their counts (apply_change.c) */
 

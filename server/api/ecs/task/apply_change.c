@@ -11,8 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/quantity.h"
-#include "proto/task/target_health.h"
 #include "server/api/ec2/map/map_names.h"
 #include "server/api/ec2/map/map_virtual.h"
 #include "server/api/ec2/map/map_write.h"
@@ -22,6 +20,8 @@
 #include "server/api/state/tables_write.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/task/quantity.h"
+#include "server/model/task/target_health.h"
 
 struct task_batch {
     struct task_reader reader;

@@ -1,10 +1,10 @@
 /* ExpireLeases: exclusive tasks whose leases have run out become STOPPED (docs/dev/leases.md). */
 #include <errno.h>
 
-#include "proto/task/interruption.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/task/apply.h"
+#include "server/model/task/interruption.h"
 
 static int add_expiry_event(struct apply *a, const State__Task *task, const char *reason)
 {

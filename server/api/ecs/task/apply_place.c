@@ -2,10 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/quantity.h"
-#include "proto/task/task_override.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/task/apply.h"
@@ -13,6 +10,9 @@
 #include "server/api/hooks.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables_write.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/quantity.h"
+#include "server/model/task/task_override.h"
 
 static bool port_is_taken(const State__WorkerUsage *usage, const State__Port *port)
 {

@@ -2,9 +2,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/task/apply.h"
+#include "server/model/arn/arn.h"
 
 #define MINUTE_MS                  60000u
 #define DEFAULT_PROTECTION_MINUTES 120 /* ECS's default. */

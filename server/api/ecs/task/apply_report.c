@@ -10,9 +10,6 @@
 
 #include "proto/limits/ecs.h"
 #include "proto/limits/names.h"
-#include "proto/task/channel.h"
-#include "proto/task/interruption.h"
-#include "proto/task/task_state.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/deployment/apply.h"
@@ -24,6 +21,9 @@
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/channel.h"
+#include "server/model/task/interruption.h"
+#include "server/model/task/task_state.h"
 
 enum {
     LEVEL_EARLY_ADDRESS = 3, /* A PENDING task's address is stored. */

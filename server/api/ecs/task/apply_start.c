@@ -2,18 +2,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/efs/efs_volume.h"
 #include "proto/limits/ecs.h"
-#include "proto/logs/firelens.h"
-#include "proto/task/attributes.h"
-#include "proto/task/secret_file.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/service/ebs.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/secret_file.h"
 
 enum { LEVEL_SECRET_FILES = 3, LEVEL_SECRET_FILES_NEED_PATH = 4 };
 

@@ -12,15 +12,15 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/interruption.h"
-#include "proto/task/provider.h"
-#include "proto/task/target_health.h"
 #include "server/api/ec2/interfaces/task_attachment.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/elbv2/tables_write.h"
 #include "server/api/elbv2/task_targets.h"
+#include "server/model/task/interruption.h"
+#include "server/model/task/provider.h"
+#include "server/model/task/target_health.h"
 
 enum { REASON_BYTES_MAX = 64, DESCRIPTION_BYTES_MAX = 512 };
 

@@ -4,15 +4,15 @@
  */
 #include <string.h>
 
-#include "proto/arn/arn.h"
-#include "proto/task/docker_labels.h"
-#include "proto/task/provider.h"
-#include "proto/task/task_network.h"
-#include "proto/task/task_state.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/render.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/provider.h"
+#include "server/model/task/task_network.h"
+#include "server/model/task/task_state.h"
 
 /* The records that one task description is built from. */
 struct sources {

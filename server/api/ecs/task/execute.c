@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
@@ -11,6 +10,7 @@
 #include "server/api/sts/session.h"
 #include "server/base/hex.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 
 #define INVALID COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER
 

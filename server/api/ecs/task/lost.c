@@ -3,11 +3,11 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#include "proto/task/service_tags.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/task/tied.h"
 #include "server/api/state/tables.h"
+#include "server/model/task/service_tags.h"
 
 /* ---- lists of seqs, in buffers */
 

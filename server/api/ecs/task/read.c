@@ -1,12 +1,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/api.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
+#include "server/model/arn/arn.h"
 
 int render_task_by_id(struct render *render, const State__Cluster *cluster, const char *id,
                       bool tags, Ecs__Task **out)

@@ -1,10 +1,10 @@
 /* GetTaskProtection, UpdateTaskProtection. */
 #include <stdlib.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/render.h"
+#include "server/model/arn/arn.h"
 
 static Ecs__ProtectedTask *protected_task(char *arn, const State__TaskStatus *status,
                                           uint64_t now_ms)

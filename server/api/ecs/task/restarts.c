@@ -2,12 +2,12 @@
 
 #include <errno.h>
 
-#include "proto/task/docker_labels.h"
-#include "proto/task/interruption.h"
-#include "proto/task/restart_rule.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/tables.h"
 #include "server/base/text.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/interruption.h"
+#include "server/model/task/restart_rule.h"
 
 enum { LEVEL_RESTART_RULES = 4 };
 

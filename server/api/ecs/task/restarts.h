@@ -1,6 +1,6 @@
 /*
- * What Docker's restart policies (proto/task/restart_rule.h) mean for a service: a task that has
- * ended for good is not replaced, and a restart in place counts as a failure.
+ * What Docker's restart policies (server/model/task/restart_rule.h) mean for a service: a task that
+ * has ended for good is not replaced, and a restart in place counts as a failure.
  */
 #pragma once
 

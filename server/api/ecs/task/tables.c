@@ -1,12 +1,12 @@
 /* Tasks: their statuses, and the indexes by id and by stop time. The rest is in layout/. */
 #include <errno.h>
 
-#include "proto/task/short_id.h"
 #include "server/api/ecs/references.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/state/tables_write.h"
 #include "server/base/err.h"
+#include "server/model/task/short_id.h"
 #include "storage/record.h"
 
 const struct record_table task_status_table = {.id = TABLE_TASK_STATUS,

@@ -2,15 +2,15 @@
 
 #include <errno.h>
 
-#include "proto/task/member.h"
-#include "proto/task/target_health.h"
-#include "proto/task/volume_name.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/policy.h"
 #include "server/api/volumes/pool.h"
 #include "server/api/volumes/tables_write.h"
+#include "server/model/task/member.h"
+#include "server/model/task/target_health.h"
+#include "server/model/task/volume_name.h"
 
 enum { QUICK_RESTART_MS = 10 * 60 * 1000 }; /* A task that lasted less counts in Slot.restarts. */
 

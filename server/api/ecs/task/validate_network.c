@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "proto/limits/ecs.h"
-#include "proto/task/task_definition.h"
-#include "proto/task/task_network.h"
 #include "server/api/ecs/checks.h"
+#include "server/model/task/task_definition.h"
+#include "server/model/task/task_network.h"
 
 enum { PORT_NAME_CHARS = 64 };
 

@@ -2,10 +2,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/cluster_query/query.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/attributes.h"
 #include "server/api/ecs/checks.h"
+#include "server/model/cluster_query/query.h"
+#include "server/model/task/attributes.h"
 
 void check_expression(struct check *check, const char *member, const char *expression)
 {

@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "proto/task/task_network.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
+#include "server/model/task/task_network.h"
 
 enum { ZONES_LISTED_MAX = 5 };
 

@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/checks.h"
+#include "server/model/task/task_network.h"
 
 enum { SUBNETS_MAX = 64, GROUPS_MAX = 5 };
 

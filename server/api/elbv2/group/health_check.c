@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
 #include "server/api/elbv2/targets.h"
 #include "server/base/mem.h"
+#include "server/model/task/task_network.h"
 
 enum {
     PATH_CHARS = 1024,

@@ -1,10 +1,10 @@
 /* Applies changes to listeners. */
 #include <string.h>
 
-#include "proto/balancing/ssl_policies.h"
 #include "proto/codec/message.h"
 #include "server/api/elbv2/apply.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/model/balancing/ssl_policies.h"
 
 /* ---- settings */
 

@@ -1,10 +1,10 @@
 /* Validates requests about listeners, their certificates and their rules. */
-#include "proto/arn/arn.h"
-#include "proto/balancing/ssl_policies.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/listener/actions.h"
 #include "server/api/elbv2/listener/conditions.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/balancing/ssl_policies.h"
 
 enum { PRIORITY_MAX = 50000 };
 

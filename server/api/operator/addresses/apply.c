@@ -1,15 +1,15 @@
 /* AddAddress and RemoveAddress. */
 #include <errno.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "proto/limits/addresses.h"
-#include "proto/network/cidr.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/base/text.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/network/cidr.h"
 
 #define refuse(a, code, ...) apply_refuse((a), COMMAND__ERROR_CODE__ERROR_##code, __VA_ARGS__)
 

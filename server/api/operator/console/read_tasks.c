@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/task_state.h"
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/console/summaries.h"
+#include "server/model/task/task_state.h"
 
 enum { CANDIDATES_MAX = 2048 }; /* Tasks examined per page. */
 

@@ -1,6 +1,6 @@
-#include "proto/arn/arn.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/operator/console/api.h"
+#include "server/model/arn/arn.h"
 
 enum { MATCH_CHARS = 255, CURSOR_BYTES = 16 << 10 };
 

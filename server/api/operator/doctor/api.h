@@ -3,8 +3,8 @@
  */
 #pragma once
 
-#include "proto/doctor/findings.h"
 #include "server/api/render.h"
+#include "server/model/doctor/findings.h"
 
 int render_inspect_managers(struct render *render);
 int render_inspect_state(struct render *render);

@@ -3,7 +3,7 @@
  */
 #pragma once
 
-#include "proto/doctor/findings.h"
 #include "server/api/render.h"
+#include "server/model/doctor/findings.h"
 
 int inspect_exposure(const struct render *render, Operator__Inspection *inspection);

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "proto/doctor/findings.h"
+#include "server/model/doctor/findings.h"
 #include "storage/env/env.h"
 
 int inspect_nat_gateways(struct txn *txn, Operator__Inspection *inspection);

@@ -2,9 +2,6 @@
 
 #include <string.h>
 
-#include "proto/balancing/ssl_policies.h"
-#include "proto/logs/log_options.h"
-#include "proto/task/secret_file.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/tables.h"
@@ -13,6 +10,9 @@
 #include "server/api/operator/doctor/api.h"
 #include "server/api/volumes/policy.h"
 #include "server/base/text.h"
+#include "server/model/balancing/ssl_policies.h"
+#include "server/model/logs/log_options.h"
+#include "server/model/task/secret_file.h"
 
 void upgrade_report(const struct upgrade_search *search, char *subject)
 {

@@ -6,8 +6,8 @@
  */
 #pragma once
 
-#include "proto/doctor/findings.h"
 #include "server/api/render.h"
+#include "server/model/doctor/findings.h"
 
 #define CHECK_UPGRADE "upgrade"
 

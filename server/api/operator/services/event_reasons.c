@@ -1,7 +1,7 @@
 #include "server/api/operator/services/event_reasons.h"
 
-#include "proto/task/interruption.h"
 #include "server/base/text.h"
+#include "server/model/task/interruption.h"
 
 enum { TASK_ID_CHARS = 32, OBSTACLE_EVENTS = 20 };
 

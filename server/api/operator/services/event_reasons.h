@@ -19,7 +19,7 @@ struct task_failures {
 };
 
 /* Find the events of tasks that stopped by themselves, failed to start or became unhealthy.
- * Interruptions (proto/task/interruption.h) are not failures. */
+ * Interruptions (server/model/task/interruption.h) are not failures. */
 int events_find_failures(struct txn *txn, uint64_t service_seq, struct task_failures *failures);
 
 /* Find the scheduler's reason for not starting tasks, since the last steady state. The caller frees

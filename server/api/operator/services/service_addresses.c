@@ -3,11 +3,11 @@
 #include <ctype.h>
 #include <errno.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/words.h"
 #include "server/api/operator/addresses/api.h"
+#include "server/model/balancing/node_addresses.h"
 
 struct entrances {
     State__Listener **listeners;

@@ -1,8 +1,9 @@
 /*
  * `cais compose cp`: copies files to or from a service's containers.
  *
- * The files travel as a tar archive in an exec session (proto/task/copy_command.h). A thread writes
- * or reads that archive, through a pipe that replaces one of this process's standard streams.
+ * The files travel as a tar archive in an exec session (server/model/task/copy_command.h). A thread
+ * writes or reads that archive, through a pipe that replaces one of this process's standard
+ * streams.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -10,8 +11,6 @@
 #include <sched.h>
 #include <signal.h>
 
-#include "proto/task/copy_command.h"
-#include "proto/task/short_id.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
@@ -19,6 +18,8 @@
 #include "server/cli/compose/deploy/stand_in.h"
 #include "server/cli/compose/deploy/tasks.h"
 #include "server/cli/exec_session.h"
+#include "server/model/task/copy_command.h"
+#include "server/model/task/short_id.h"
 #include "server/system/tar.h"
 #include "storage/files/file.h"
 

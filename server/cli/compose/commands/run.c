@@ -3,11 +3,10 @@
  *
  * The service is planned as a job with the flags' changes, and its dependencies are deployed. The
  * task gets a definition in a family of its own, which is deleted afterwards. Its container starts
- * when this process has attached to it (proto/task/attach.h).
+ * when this process has attached to it (server/model/task/attach.h).
  */
 #include <stdio.h>
 
-#include "proto/task/attach.h"
 #include "server/base/text.h"
 #include "server/cli/compose/commands/one_command.h"
 #include "server/cli/compose/deploy/definitions.h"
@@ -18,6 +17,7 @@
 #include "server/cli/compose/read/variables.h"
 #include "server/cli/exec_session.h"
 #include "server/cli/reply.h"
+#include "server/model/task/attach.h"
 
 /* Docker's exit codes for a command that has not run. */
 enum { EXIT_NOT_RUN = 125, EXIT_NOT_EXECUTABLE = 126, EXIT_NOT_FOUND = 127 };

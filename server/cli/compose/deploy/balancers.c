@@ -1,8 +1,8 @@
 /* Load balancers, target groups, and the listeners of published ports. */
-#include "proto/task/task_network.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/resources.h"
 #include "server/cli/reply.h"
+#include "server/model/task/task_network.h"
 
 #define DRAIN_ATTRIBUTE "deregistration_delay.timeout_seconds"
 #define DRAIN_S         "10"

@@ -4,10 +4,10 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "server/base/mem.h"
 #include "server/base/safe_text.h"
 #include "server/base/text.h"
+#include "server/model/balancing/node_addresses.h"
 #include "server/system/clock.h"
 
 enum { CALL_TIMEOUT_MS = 20000, EARLY_MS = 10000, EARLY_POLL_MS = 50, LATE_POLL_MS = 250 };

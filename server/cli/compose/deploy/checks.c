@@ -1,10 +1,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
-#include "proto/balancing/node_addresses.h"
-#include "proto/efs/efs_volume.h"
-#include "proto/task/task_network.h"
-#include "proto/task/volume.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/copies.h"
 #include "server/cli/compose/deploy/definitions.h"
@@ -13,6 +9,10 @@
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/compose/deploy/stopping.h"
 #include "server/cli/reply.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/task_network.h"
+#include "server/model/task/volume.h"
 #include "storage/files/file.h"
 
 static void require_attribute(struct deploy *deploy, const char *name, const char *message)

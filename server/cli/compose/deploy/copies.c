@@ -5,7 +5,6 @@
 #include <sys/mman.h>
 
 #include "proto/limits/secrets.h"
-#include "proto/sigv4/canonical.h"
 #include "server/base/base64.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
@@ -15,6 +14,7 @@
 #include "server/cli/compose/deploy/store.h"
 #include "server/cli/compose/plan/pack.h"
 #include "server/cli/reply.h"
+#include "server/sigv4/canonical.h"
 #include "server/system/clock.h"
 #include "server/system/tar.h"
 #include "storage/files/file.h"

@@ -5,8 +5,6 @@
  * volume, and only when the instance is available is the service deleted and its name changed. So
  * clients never reach both, and each step can be repeated.
  */
-#include "proto/task/channel.h"
-#include "proto/task/database_tags.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/resources.h"
@@ -14,6 +12,8 @@
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
+#include "server/model/task/channel.h"
+#include "server/model/task/database_tags.h"
 #include "server/system/clock.h"
 
 #define VOLUME_TAG  "compose:volume"  /* The volume that it has replaced. */

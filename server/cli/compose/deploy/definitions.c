@@ -2,12 +2,12 @@
 
 #include <sys/param.h>
 
-#include "proto/task/docker_labels.h"
 #include "server/base/hex.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/copies.h"
 #include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/deploy/sidecars.h"
+#include "server/model/task/docker_labels.h"
 #include "server/system/random_bytes.h"
 
 #define DIGEST_TAG "compose:digest"

@@ -1,8 +1,8 @@
 /* A job runs once for each revision of its definition, which is tagged when it has succeeded. */
-#include "proto/task/short_id.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
+#include "server/model/task/short_id.h"
 #include "server/system/clock.h"
 
 #define COMPLETED_TAG "compose:completed"

@@ -1,14 +1,14 @@
 /*
  * Gives each VOLUME of an image a volume that lasts. A worker names the paths before the program
- * first runs (proto/task/image_volumes.h), and a label of the definition remembers them.
+ * first runs (server/model/task/image_volumes.h), and a label of the definition remembers them.
  * Also reports any volume that an update takes from its path, or covers in part.
  */
-#include "proto/task/image_volumes.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/compose/notes.h"
 #include "server/cli/reply.h"
+#include "server/model/task/image_volumes.h"
 
 static const char *planned_paths(const struct plan_service *service)
 {

@@ -1,7 +1,7 @@
 /* Finds out whether a project keeps the rules of version 0.3.0 (compose_plan.is_legacy). */
-#include "proto/task/docker_labels.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/reply.h"
+#include "server/model/task/docker_labels.h"
 
 enum { CURRENT_RULES_LEVEL = 4 };
 

@@ -1,8 +1,8 @@
 #include "server/cli/compose/deploy/links.h"
 
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/task_network.h"
 #include "server/system/clock.h"
 
 #define TARGET "Egress.0.Groups.0.GroupId"

@@ -1,8 +1,8 @@
 /* Security groups, and Cloud Map's namespace and names. */
-#include "proto/task/task_network.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/links.h"
 #include "server/cli/compose/deploy/resources.h"
+#include "server/model/task/task_network.h"
 
 #define SHARED_TAG     "compose:external"
 #define ALIAS_INSTANCE "alias"

@@ -1,10 +1,10 @@
 #include "server/cli/compose/deploy/pins.h"
 
-#include "proto/task/docker_labels.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
+#include "server/model/task/docker_labels.h"
 #include "server/system/clock.h"
 
 #define RUNS_TAG   "compose:image"  /* The digest that a revision has run first. */

@@ -1,11 +1,11 @@
 /* Lists, creates, updates and deletes the project's ECS services. */
 #include "proto/limits/ecs.h"
-#include "proto/task/restart_rule.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
+#include "server/model/task/restart_rule.h"
 #include "server/system/clock.h"
 
 #define BREAKER "deploymentCircuitBreaker"

@@ -1,13 +1,13 @@
 #include "server/cli/compose/deploy/stand_in.h"
 
-#include "proto/task/docker_labels.h"
-#include "proto/task/volume.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/compose/deploy/tasks.h"
 #include "server/cli/compose/read/scalars.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/volume.h"
 
 #define LIFETIME_S "3600" /* If the client is killed, the task ends by itself. */
 

@@ -1,6 +1,5 @@
 #include "server/cli/compose/deploy/stopping.h"
 
-#include "proto/task/image_volumes.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
@@ -9,6 +8,7 @@
 #include "server/cli/compose/read/scalars.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
+#include "server/model/task/image_volumes.h"
 #include "server/system/clock.h"
 
 static const json_t *described_of(struct deploy *deploy, const char *service)

@@ -3,10 +3,10 @@
 #include <sys/param.h>
 
 #include "proto/limits/registry.h"
-#include "proto/sigv4/canonical.h"
 #include "server/base/base64.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/sigv4/canonical.h"
 #include "server/system/clock.h"
 
 #define OCI_TYPE   "application/vnd.oci.image."

@@ -1,6 +1,4 @@
 /* What `up` ends with: the addresses, and what would not survive the loss of a zone. */
-#include "proto/balancing/node_addresses.h"
-#include "proto/task/image_volumes.h"
 #include "server/base/text.h"
 #include "server/cli/advice.h"
 #include "server/cli/compose/deploy/steps.h"
@@ -8,6 +6,8 @@
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
 #include "server/cli/table.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/task/image_volumes.h"
 
 /* Return where clients reach a load balancer. */
 static const char *host_of(struct deploy *deploy, const char *balancer)

@@ -1,7 +1,7 @@
 #include "server/cli/compose/deploy/tasks.h"
 
-#include "proto/task/short_id.h"
 #include "server/base/text.h"
+#include "server/model/task/short_id.h"
 #include "server/system/clock.h"
 
 enum { DESCRIBED_MAX = 100 };

@@ -2,13 +2,13 @@
 #include <ctype.h>
 #include <math.h>
 
-#include "proto/task/docker_labels.h"
-#include "proto/task/image_volumes.h"
-#include "proto/task/listen_variables.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/image_volumes.h"
+#include "server/model/task/listen_variables.h"
 
 enum { CPU_UNITS = 1024, CPU_UNITS_MIN = 128, DOCKER_STOP_S = 10 };
 

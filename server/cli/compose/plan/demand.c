@@ -4,13 +4,13 @@
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/attach.h"
-#include "proto/task/host_access.h"
-#include "proto/task/task_definition.h"
-#include "proto/task/task_requires.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/plan.h"
+#include "server/model/task/attach.h"
+#include "server/model/task/host_access.h"
+#include "server/model/task/task_definition.h"
+#include "server/model/task/task_requires.h"
 
 /* Return the key that asks for a namespace of the host. */
 static const char *namespace_key(const json_t *definition, const char *name)

@@ -1,10 +1,10 @@
 /* The key healthcheck. */
 #include <math.h>
 
-#include "proto/task/docker_labels.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
+#include "server/model/task/docker_labels.h"
 
 static double take_positive(struct compose_plan *plan, json_t *check, const char *key,
                             double fallback)

@@ -5,12 +5,12 @@
  */
 #include <ctype.h>
 
-#include "proto/task/docker_labels.h"
-#include "proto/task/image_volumes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/image_volumes.h"
 
 enum { HOSTNAME_CHARS = 63, MARK_DIGITS = 10, NAME_DIGITS = 8 };
 

@@ -7,10 +7,10 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "proto/task/volume.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
+#include "server/model/task/volume.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 

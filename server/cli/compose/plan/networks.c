@@ -7,12 +7,12 @@
 #include <ctype.h>
 
 #include "proto/limits/ecs.h"
-#include "proto/task/container_names.h"
-#include "proto/task/host_access.h"
 #include "server/api/cloudmap/names.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
+#include "server/model/task/container_names.h"
+#include "server/model/task/host_access.h"
 
 #define ANY_SUBNET  "subnet-00000000" /* An id from AWS stands for every zone's default subnet. */
 #define DOCKER_HOST "host.docker.internal"

@@ -7,8 +7,8 @@
  */
 #pragma once
 
-#include "proto/task/secret_file.h"
 #include "server/cli/compose/project.h"
+#include "server/model/task/secret_file.h"
 
 #define PROJECT_TAG      "compose:project"
 #define POOL_KEY         "x-cais-pool"

@@ -1,13 +1,13 @@
 /* Published ports: listeners of the project's load balancers, or ports of the tasks' workers. */
 #include "proto/limits/ecs.h"
-#include "proto/task/docker_labels.h"
-#include "proto/task/task_network.h"
 #include "server/api/elbv2/targets.h"
 #include "server/base/crc32c.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/reply.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/task_network.h"
 
 enum {
     FIRST_CHOSEN_PORT = 20000,

@@ -1,7 +1,7 @@
 /* How many tasks run, where, and how they are replaced. */
-#include "proto/task/restart_rule.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
+#include "server/model/task/restart_rule.h"
 
 #define WORD_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@"
 #define COMPLETED  "service_completed_successfully"

@@ -3,9 +3,9 @@
  * gets no ECS service: its container runs in its owner's task (deploy/sidecars.h).
  */
 #include "proto/limits/ecs.h"
-#include "proto/task/docker_labels.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
+#include "server/model/task/docker_labels.h"
 
 #define PREFIX "service:"
 

@@ -4,12 +4,12 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "proto/balancing/node_addresses.h"
-#include "proto/network/cidr.h"
-#include "proto/task/task_network.h"
 #include "server/base/crc32c.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/network/cidr.h"
+#include "server/model/task/task_network.h"
 
 enum { DNS_PORT = 53, BALANCERS_PREFIX = 24 /* See layout.h. */ };
 

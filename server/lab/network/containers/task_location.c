@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "proto/network/map_merge.h"
 #include "server/base/mem.h"
 #include "server/lab/launch.h"
+#include "server/model/network/map_merge.h"
 #include "server/worker/network/map/map_watch.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_subnet.h"

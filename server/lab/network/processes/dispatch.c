@@ -9,7 +9,6 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "proto/task/task_network.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
@@ -18,6 +17,7 @@
 #include "server/lab/network/processes/isolation.h"
 #include "server/lab/network/processes/sockets.h"
 #include "server/lab/network/processes/tap.h"
+#include "server/model/task/task_network.h"
 #include "server/system/log.h"
 #include "storage/files/file.h"
 

@@ -9,7 +9,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "proto/task/short_id.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
@@ -19,6 +18,7 @@
 #include "server/lab/network/processes/dispatch.h"
 #include "server/lab/network/processes/isolation.h"
 #include "server/lab/network/processes/tap.h"
+#include "server/model/task/short_id.h"
 #include "server/system/low_latency.h"
 #include "storage/files/file.h"
 

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
 #include "server/api/cloudtrail/lookup.h"
@@ -15,6 +14,7 @@
 #include "server/api/sts/api.h"
 #include "server/base/rng.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 #include "server/system/random_bytes.h"
 
 enum { TEXT_MAX = 1000 }; /* Maximum length of client-supplied strings and error messages. */

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/balancing/measurements.h"
 #include "scheduler/view/seqmap.h"
 #include "server/base/list.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/balancing/measurements.h"
 
 #define MINUTE_MS 60000.0
 

@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
+#include "server/model/balancing/node_addresses.h"
 
 struct pool_scan {
     const char *pool;

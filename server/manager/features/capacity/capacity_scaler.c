@@ -4,10 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/operation.h"
 #include "server/base/mem.h"
@@ -15,6 +13,8 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/features/capacity/capacity_command.h"
 #include "server/manager/features/capacity/capacity_machines.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/provider.h"
 #include "server/services/autoscaling/manager/group_scaler.h"
 #include "server/system/log.h"
 

@@ -14,10 +14,10 @@
 #include "proto/ask.pb-c.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
-#include "proto/logs/log_runs.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/console/console.h"
 #include "server/manager/http/protocol.h"
+#include "server/model/logs/log_runs.h"
 #include "server/net/grpc/frame.h"
 #include "server/net/local.h"
 

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/fargate.h"
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/range.h"
+#include "server/model/task/fargate.h"
 
 enum {
     HEADROOM_PERCENT = 30,

@@ -5,8 +5,6 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/provider.h"
-#include "proto/task/quantity.h"
 #include "scheduler/view/seqmap.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/ecs/render_shared.h"
@@ -17,6 +15,8 @@
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/cost/usage_store.h"
 #include "server/manager/remote/usage_internal.h"
+#include "server/model/task/provider.h"
+#include "server/model/task/quantity.h"
 
 #define SERVICE_GROUP "service:"
 

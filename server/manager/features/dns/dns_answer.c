@@ -6,8 +6,6 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/dns_view.h"
-#include "proto/task/service_connect.h"
 #include "server/api/cloudmap/endpoints.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
@@ -19,6 +17,8 @@
 #include "server/base/must.h"
 #include "server/manager/features/dns/dns_balancer.h"
 #include "server/manager/guard.h"
+#include "server/model/network/dns_view.h"
+#include "server/model/task/service_connect.h"
 #include "server/services/route53/manager/dns_hosted.h"
 
 enum {

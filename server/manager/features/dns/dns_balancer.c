@@ -4,8 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/balancing/node_addresses.h"
-#include "proto/task/attributes.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/ecs/instance/flapping.h"
 #include "server/api/ecs/instance/shutdown.h"
@@ -13,6 +11,8 @@
 #include "server/api/elbv2/dns_name.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/targets.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/task/attributes.h"
 
 enum {
     CACHE_MS = 300,

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "proto/limits/consensus.h"
-#include "proto/network/cidr.h"
 #include "server/consensus/members/member.h"
+#include "server/model/network/cidr.h"
 
 #define MANAGERS_NAME "managers.elb.internal"
 

@@ -3,14 +3,14 @@
 #include <errno.h>
 #include <uv.h>
 
-#include "proto/doctor/ports.h"
-#include "proto/network/peer_route.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/elbv2/node_ports.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
+#include "server/model/doctor/ports.h"
+#include "server/model/network/peer_route.h"
 #include "server/net/address.h"
 
 enum { LISTENER_PORTS_MAX = 400 };

@@ -5,8 +5,8 @@
  */
 #pragma once
 
-#include "proto/doctor/findings.h"
 #include "server/manager/features/dns/live_managers.h"
+#include "server/model/doctor/findings.h"
 #include "storage/env/env.h"
 
 /* `probe_port` is 0 if the managers send no probes. The caller frees *out. */

@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "proto/doctor/findings.h"
+#include "server/model/doctor/findings.h"
 #include "storage/env/env.h"
 
 /* Zones that are left at `deadline_ms`, on the monotonic clock, are reported as unchecked. */

@@ -1,7 +1,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/logs/access_logs.h"
@@ -10,6 +9,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/manager/features/logs/destination.h"
+#include "server/model/arn/arn.h"
 
 static int refuse(struct destination *out, const char *problem)
 {

@@ -3,14 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/service_connect.h"
-#include "proto/task/task_override.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/service_connect.h"
+#include "server/model/task/task_override.h"
 
 void destination_fini(struct destination *destination)
 {

@@ -3,16 +3,16 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
-#include "proto/task/short_id.h"
 #include "server/api/logs/streams.h"
 #include "server/api/logs/tables.h"
 #include "server/base/err.h"
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/logs/log_service_internal.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/short_id.h"
 
 /* More than one task has containers, so reaching this means that several tasks match. */
 enum { FOUND_MAX = 200 };

@@ -1,6 +1,5 @@
 #include <stdlib.h>
 
-#include "proto/balancing/measurements.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/elbv2/tables.h"
@@ -13,6 +12,7 @@
 #include "server/manager/features/balancing/request_errors.h"
 #include "server/manager/features/metrics/broadcast.h"
 #include "server/manager/features/metrics/measure.h"
+#include "server/model/balancing/measurements.h"
 
 #define APPLICATION "AWS/ApplicationELB"
 #define NETWORK     "AWS/NetworkELB"

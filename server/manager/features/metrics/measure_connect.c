@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/service_connect.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/base/err.h"
@@ -13,6 +12,7 @@
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/metrics/measure.h"
 #include "server/manager/remote/usage_internal.h"
+#include "server/model/task/service_connect.h"
 
 enum {
     CLASSES = 4,

@@ -2,7 +2,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/quantity.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
@@ -13,6 +12,7 @@
 #include "server/manager/features/metrics/measure.h"
 #include "server/manager/features/metrics/metrics.h"
 #include "server/manager/remote/usage_internal.h"
+#include "server/model/task/quantity.h"
 
 #define ECS "AWS/ECS"
 

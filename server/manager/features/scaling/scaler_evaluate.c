@@ -7,7 +7,6 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/scaling.h"
-#include "proto/task/target_health.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/application_autoscaling/predictive.h"
@@ -24,6 +23,7 @@
 #include "server/manager/features/scaling/scaler_alarms.h"
 #include "server/manager/features/scaling/scaler_backlog.h"
 #include "server/manager/remote/usage_internal.h"
+#include "server/model/task/target_health.h"
 
 #define GROUP_OF_SERVICES "service:"
 

@@ -3,14 +3,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/cron/schedule.h"
-#include "proto/cron/time_zone_file.h"
 #include "scheduler/view/textmap.h"
 #include "server/api/application_autoscaling/tables.h"
 #include "server/api/render.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
+#include "server/cron/schedule.h"
+#include "server/cron/time_zone_file.h"
 #include "server/system/log.h"
 
 enum { SECOND_MS = 1000 };

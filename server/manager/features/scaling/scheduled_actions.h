@@ -1,5 +1,5 @@
 /*
- * Finds the scheduled actions of Application Auto Scaling that are due (proto/cron/schedule.h).
+ * Finds the scheduled actions of Application Auto Scaling that are due (server/cron/schedule.h).
  *
  * Each scheduled time runs once, whichever manager leads. If several were missed while there was no
  * leader, the action runs only for the last one.

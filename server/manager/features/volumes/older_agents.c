@@ -5,10 +5,10 @@
 
 #include "proto/level/agent_version.h"
 #include "proto/limits/volumes.h"
-#include "proto/task/volume_name.h"
 #include "server/api/render.h"
 #include "server/api/volumes/inventory.h"
 #include "server/api/volumes/users.h"
+#include "server/model/task/volume_name.h"
 
 struct search {
     uint64_t done_seq;

@@ -1,7 +1,6 @@
 /* ChangeScalingGroup: finds the subject of a request, passes it to its handler, and stores it. */
 #include "server/services/autoscaling/api/apply.h"
 
-#include "proto/task/provider.h"
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/ecs/tables.h"
@@ -9,6 +8,7 @@
 #include "server/api/kit/tags.h"
 #include "server/api/state/quota.h"
 #include "server/base/text.h"
+#include "server/model/task/provider.h"
 #include "server/services/autoscaling/api/api.h"
 
 int asg_new_arn(struct apply *a, const char *type, const char *name, char **out)

@@ -2,15 +2,15 @@
  * The life of an instance: its worker registers and joins, its termination drains the worker, and
  * after its machine is removed the worker is deregistered. Each step is recorded as an activity.
  */
-#include "proto/arn/arn.h"
-#include "proto/network/worker_groups.h"
-#include "proto/task/attributes.h"
 #include "server/api/ecs/instance/apply.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/group/worker_targets.h"
 #include "server/api/elbv2/task_targets.h"
 #include "server/api/kit/peek.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/network/worker_groups.h"
+#include "server/model/task/attributes.h"
 #include "server/services/autoscaling/api/apply.h"
 
 enum {

@@ -1,10 +1,10 @@
 #include "server/services/autoscaling/api/launch.h"
 
-#include "proto/network/worker_groups.h"
 #include "server/api/ec2/instances/user_data.h"
 #include "server/api/ec2/launch_templates/launch.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/text.h"
+#include "server/model/network/worker_groups.h"
 #include "server/services/autoscaling/api/tables.h"
 
 /* The members that templates and configurations have in common. All are borrowed. */

@@ -1,10 +1,10 @@
 /* Validation rules for EC2 Auto Scaling requests (autoscaling.proto). */
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/provider.h"
 #include "server/api/ec2/launch_templates/launch.h"
 #include "server/api/text.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/provider.h"
 #include "server/services/autoscaling/api/api.h"
 #include "server/services/autoscaling/api/tables.h"
 

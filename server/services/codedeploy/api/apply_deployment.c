@@ -6,13 +6,13 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/listener/forward_share.h"
+#include "server/model/arn/arn.h"
 #include "server/services/codedeploy/api/apply.h"
 #include "server/services/codedeploy/api/group.h"
 #include "server/services/codedeploy/api/names.h"

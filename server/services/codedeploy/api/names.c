@@ -3,7 +3,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
+#include "server/model/arn/arn.h"
 
 #define CAPITALS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define DIGITS   "0123456789"

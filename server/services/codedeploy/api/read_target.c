@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/ecs/deployment/traffic.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/elbv2/names.h"
+#include "server/model/arn/arn.h"
 #include "server/services/codedeploy/api/api.h"
 #include "server/services/codedeploy/api/progress.h"
 #include "server/services/codedeploy/api/tables.h"

@@ -7,11 +7,11 @@
 
 #include <string.h>
 
-#include "proto/task/docker_labels.h"
-#include "proto/task/secret_file.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/docker_labels.h"
+#include "server/model/task/secret_file.h"
 #include "server/services/ecr/api/api.h"
 #include "server/services/ecr/api/stored.h"
 #include "server/services/ecr/api/tables.h"

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 
 #define LOWER_ALNUM "abcdefghijklmnopqrstuvwxyz0123456789"
 #define DIGITS      "0123456789"

@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/task/secret_file.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/render.h"
 #include "server/api/sts/session.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/secret_file.h"
 #include "server/services/ecr/api/names.h"
 #include "server/services/ecr/api/tables.h"
 #include "server/system/random_bytes.h"

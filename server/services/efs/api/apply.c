@@ -1,9 +1,6 @@
 /* ChangeFileSystem: applies the mutating operations of EFS. read.c builds their responses. */
 #include <inttypes.h>
 
-#include "proto/task/attributes.h"
-#include "proto/task/lab_encryption.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
@@ -11,6 +8,9 @@
 #include "server/api/state/quota.h"
 #include "server/api/text.h"
 #include "server/base/text.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/lab_encryption.h"
+#include "server/model/task/task_network.h"
 #include "server/services/efs/api/api.h"
 #include "server/services/efs/api/tables.h"
 

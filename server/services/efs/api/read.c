@@ -1,12 +1,12 @@
 #include <sys/param.h>
 
-#include "proto/task/volume_pool.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
 #include "server/api/kit/tag_list.h"
 #include "server/api/text.h"
 #include "server/base/crc32c.h"
 #include "server/base/text.h"
+#include "server/model/task/volume_pool.h"
 #include "server/services/efs/api/api.h"
 #include "server/services/efs/api/tables.h"
 

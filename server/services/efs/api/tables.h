@@ -4,9 +4,9 @@
  */
 #pragma once
 
-#include "proto/efs/efs_volume.h"
 #include "proto/efs_state.pb-c.h"
 #include "server/api/kit/resource.h"
+#include "server/model/efs/efs_volume.h"
 
 #define EFS_MOUNT_TARGET "fsmt-"
 /* A deleted file system's id has this prefix until a worker has erased its files. */

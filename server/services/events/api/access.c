@@ -1,8 +1,8 @@
 /* The permissions that EventBridge operations need: the rule, bus, connection or destination that a
  * request names, and iam:PassRole for the roles that it passes to targets. */
-#include "proto/arn/arn.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
+#include "server/model/arn/arn.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/json/document.h"
 #include "server/services/events/api/tables.h"

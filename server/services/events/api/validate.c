@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "proto/codec/json.h"
-#include "proto/cron/schedule.h"
 #include "proto/limits/ecs.h"
 #include "server/base/text.h"
+#include "server/cron/schedule.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/json/pattern.h"
 #include "server/services/events/api/names.h"

@@ -3,12 +3,12 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/logs/names.h"
 #include "server/api/logs/tables.h"
+#include "server/model/arn/arn.h"
 #include "server/services/events/api/json/document.h"
 #include "server/services/events/api/tables.h"
 #include "server/services/events/api/targets/input.h"

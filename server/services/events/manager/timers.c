@@ -3,8 +3,8 @@
 #include <errno.h>
 
 #include "proto/codec/message.h"
-#include "proto/cron/schedule.h"
-#include "proto/cron/time_zone_file.h"
+#include "server/cron/schedule.h"
+#include "server/cron/time_zone_file.h"
 #include "server/services/events/api/json/envelope.h"
 #include "server/system/log.h"
 

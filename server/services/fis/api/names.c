@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 
 /* In ASCII order. */
 static const char digits[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";

@@ -1,12 +1,12 @@
 /* Validates an experiment template. */
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/iam/names.h"
 #include "server/api/logs/names.h"
+#include "server/model/arn/arn.h"
 #include "server/services/fis/api/api.h"
 #include "server/services/fis/api/catalog.h"
 #include "server/services/fis/api/names.h"

@@ -7,15 +7,15 @@
  */
 #include <strings.h>
 
-#include "proto/arn/arn.h"
-#include "proto/task/lab_encryption.h"
-#include "proto/task/secret.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/operator/settings/stored.h"
 #include "server/api/text.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/lab_encryption.h"
+#include "server/model/task/secret.h"
 #include "server/services/codedeploy/api/app_spec.h"
 #include "server/services/efs/api/tables.h"
 #include "server/services/rds/api/api.h"

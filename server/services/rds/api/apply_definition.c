@@ -1,11 +1,11 @@
 /* Instances that take their image and first data from a task definition, which a tag names. */
-#include "proto/arn/arn.h"
-#include "proto/task/database_tags.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/fields.h"
 #include "server/api/kit/tag_list.h"
 #include "server/api/text.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/database_tags.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/engines.h"
 

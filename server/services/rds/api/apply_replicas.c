@@ -2,11 +2,11 @@
 #include <ctype.h>
 #include <netinet/in.h>
 
-#include "proto/task/attributes.h"
-#include "proto/task/service_tags.h"
-#include "proto/task/task_network.h"
 #include "server/api/state/record_cache.h"
 #include "server/base/text.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/service_tags.h"
+#include "server/model/task/task_network.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/api/member_lines.h"

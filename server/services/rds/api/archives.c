@@ -3,11 +3,11 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "proto/doctor/findings.h"
 #include "server/api/volumes/orders.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/base/timestamp.h"
+#include "server/model/doctor/findings.h"
 
 enum {
     OLDEST_MAJOR = 13,

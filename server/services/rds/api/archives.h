@@ -5,9 +5,9 @@
 #pragma once
 
 #include "proto/operator_doctor.pb-c.h"
-#include "proto/task/archive_mark.h"
 #include "proto/volume.pb-c.h"
 #include "server/api/render.h"
+#include "server/model/task/archive_mark.h"
 #include "server/services/rds/api/tables.h"
 
 enum { LEVEL_ARCHIVES = 4 };

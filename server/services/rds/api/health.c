@@ -1,9 +1,9 @@
 #include "server/services/rds/api/health.h"
 
-#include "proto/doctor/findings.h"
 #include "server/api/operator/services/condition.h"
 #include "server/api/render.h"
 #include "server/base/text.h"
+#include "server/model/doctor/findings.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/api/parts.h"
 #include "server/services/rds/api/replicas.h"

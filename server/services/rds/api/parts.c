@@ -2,13 +2,13 @@
 
 #include <inttypes.h>
 
-#include "proto/efs/efs_volume.h"
 #include "proto/level/agent_version.h"
-#include "proto/task/attributes.h"
-#include "proto/task/provider.h"
 #include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/ecs/tables.h"
 #include "server/base/text.h"
+#include "server/model/efs/efs_volume.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/provider.h"
 
 enum {
     /* After so many failures in a row the status is "failed". The attempts continue. */

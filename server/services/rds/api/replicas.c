@@ -3,9 +3,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "proto/task/interruption.h"
 #include "server/api/ecs/tables.h"
 #include "server/base/text.h"
+#include "server/model/task/interruption.h"
 #include "server/services/rds/api/member_lines.h"
 
 /* ---- the stored state */

@@ -2,13 +2,13 @@
 
 #include <ctype.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/json.h"
 #include "proto/limits/rds.h"
-#include "proto/task/lab_encryption.h"
-#include "proto/task/secret.h"
-#include "proto/task/task_network.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/lab_encryption.h"
+#include "server/model/task/secret.h"
+#include "server/model/task/task_network.h"
 #include "server/services/rds/api/engines.h"
 
 #define BY_NAME(table, type)                                                                       \

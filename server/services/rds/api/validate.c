@@ -4,8 +4,8 @@
 #include "proto/limits/api.h"
 #include "proto/limits/ecs.h"
 #include "proto/limits/rds.h"
-#include "proto/task/archive_mark.h"
 #include "server/base/text.h"
+#include "server/model/task/archive_mark.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/engines.h"
 

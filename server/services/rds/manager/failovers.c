@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "proto/task/aws_times.h"
 #include "server/api/state/tables.h"
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
+#include "server/model/task/aws_times.h"
 #include "server/services/rds/api/member_lines.h"
 #include "server/services/rds/api/replicas.h"
 #include "server/system/log.h"

@@ -6,8 +6,8 @@
 
 #include <jansson.h>
 
-#include "proto/task/secret.h"
 #include "server/api/volumes/tables.h"
+#include "server/model/task/secret.h"
 #include "server/services/rds/api/parts.h"
 
 #define DB_BACKUP_SECRET SECRET_OF_RDS_BACKUPS /* Unless the operator names another. */

@@ -1,13 +1,13 @@
 /* The steps of DB instances. Each planner here returns 0 if it has nothing to do, or DB_PLANNED. */
 #include "server/base/text.h"
 
-#include "proto/task/aws_times.h"
-#include "proto/task/service_tags.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/volumes/sites.h"
+#include "server/model/task/aws_times.h"
+#include "server/model/task/service_tags.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/manager/plan.h"
 #include <sys/param.h>

@@ -2,9 +2,9 @@
  * Finds the worker on which a replicated instance copies its first data. Only volumes that a member
  * writes hold it on a worker, and on any other worker the source would look like a new volume.
  */
-#include "proto/task/volume.h"
 #include "server/api/volumes/sites.h"
 #include "server/base/text.h"
+#include "server/model/task/volume.h"
 #include "server/services/rds/manager/plan.h"
 
 static int add_volume(struct txn *txn, const struct db_parts *parts, const char *name,

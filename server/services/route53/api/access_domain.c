@@ -5,13 +5,13 @@
  * VPCs are not compared, because `bridge` tasks see all private zones and every client sees all
  * namespaces.
  */
-#include "proto/task/service_connect.h"
 #include "server/api/cloudmap/api.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/operator/api.h"
 #include "server/base/text.h"
+#include "server/model/task/service_connect.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/route53/api/api.h"
 #include "server/services/route53/api/names.h"

@@ -2,12 +2,12 @@
 #include "server/services/route53/api/apply.h"
 
 #include "proto/limits/route53.h"
-#include "proto/task/task_network.h"
 #include "server/api/ec2/lookup.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/quota.h"
 #include "server/base/text.h"
+#include "server/model/task/task_network.h"
 #include "server/services/route53/api/api.h"
 #include "server/services/route53/api/names.h"
 

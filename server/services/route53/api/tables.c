@@ -1,7 +1,7 @@
 #include "server/services/route53/api/tables.h"
 
-#include "proto/network/dns_view.h"
 #include "server/base/text.h"
+#include "server/model/network/dns_view.h"
 #include "server/services/route53/api/names.h"
 
 struct key hosted_zone_name_prefix(const char *name)

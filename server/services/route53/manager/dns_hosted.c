@@ -1,8 +1,8 @@
 #include "server/services/route53/manager/dns_hosted.h"
 
-#include "proto/network/dns_view.h"
 #include "server/base/text.h"
 #include "server/manager/features/dns/live_managers.h"
+#include "server/model/network/dns_view.h"
 #include "server/services/route53/api/names.h"
 #include "server/services/route53/api/rdata.h"
 

@@ -1,8 +1,8 @@
 #include "server/services/s3/api/listing.h"
 
-#include "proto/sigv4/canonical.h"
 #include "server/base/text.h"
 #include "server/services/s3/api/page.h"
+#include "server/sigv4/canonical.h"
 
 /* U+10FFFF stands for S3_PAST in a marker, which must be UTF-8. */
 #define LAST_CHARACTER "\xf4\x8f\xbf\xbf"

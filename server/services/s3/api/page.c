@@ -1,10 +1,10 @@
 #include "server/services/s3/api/page.h"
 
-#include "proto/sigv4/canonical.h"
 #include "proto/wire/form.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/services/s3/api/document.h"
+#include "server/sigv4/canonical.h"
 
 /* SeaweedFS allows larger pages than AWS, and programs may rely on that. A page is in memory. */
 static const struct {

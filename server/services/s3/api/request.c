@@ -2,12 +2,12 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/sigv4/canonical.h"
 #include "proto/wire/form.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/services/s3/api/api.h"
 #include "server/services/s3/api/tags.h"
+#include "server/sigv4/canonical.h"
 
 #define CONTROL_PATH "/v20180820/"
 

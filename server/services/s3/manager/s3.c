@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "proto/limits/api.h"
-#include "proto/sigv4/canonical.h"
 #include "proto/wire/xml.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
@@ -27,6 +26,7 @@
 #include "server/services/s3/manager/s3_seaweed.h"
 #include "server/services/s3/manager/s3_store.h"
 #include "server/services/s3/manager/s3_web.h"
+#include "server/sigv4/canonical.h"
 #include "server/system/log.h"
 
 #define REGION_HEADER "x-amz-bucket-region"

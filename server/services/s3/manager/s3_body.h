@@ -14,9 +14,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/sigv4/signature.h"
 #include "proto/wire/rest.h"
 #include "server/services/s3/api/api.h"
+#include "server/sigv4/signature.h"
 
 struct s3_body;
 

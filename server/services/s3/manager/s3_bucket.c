@@ -1,6 +1,5 @@
 #include "server/services/s3/manager/s3_bucket.h"
 
-#include "proto/sigv4/canonical.h"
 #include "server/api/kit/rules.h"
 #include "server/api/logs/access_logs.h"
 #include "server/api/text.h"
@@ -14,6 +13,7 @@
 #include "server/services/s3/manager/component.h"
 #include "server/services/s3/manager/s3_checksum.h"
 #include "server/services/s3/manager/s3_store.h"
+#include "server/sigv4/canonical.h"
 #include "server/system/log.h"
 
 /* A step returns 0 to go on, -errno, S3_REFUSED, or one of these. */

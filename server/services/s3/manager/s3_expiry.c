@@ -2,13 +2,13 @@
 
 #include <time.h>
 
-#include "proto/sigv4/canonical.h"
 #include "server/api/kit/rules.h"
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/services/s3/api/lifecycle.h"
 #include "server/services/s3/api/listing.h"
 #include "server/services/s3/api/settings.h"
+#include "server/sigv4/canonical.h"
 #include "server/system/log.h"
 
 #define PAGE_ITEMS "100"

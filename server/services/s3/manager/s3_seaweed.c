@@ -2,10 +2,10 @@
  * that it has received so far are in `probes`. */
 #include "server/services/s3/manager/s3_seaweed.h"
 
-#include "proto/sigv4/canonical.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
 #include "server/services/s3/api/document.h"
+#include "server/sigv4/canonical.h"
 
 #define VERSIONING_QUERY "?versioning="
 

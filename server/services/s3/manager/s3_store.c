@@ -8,12 +8,12 @@
 #include <strings.h>
 #include <time.h>
 
-#include "proto/sigv4/signature.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
 #include "server/services/s3/api/api.h"
+#include "server/sigv4/signature.h"
 #include "server/system/disk_secret.h"
 
 #define REGION "us-east-1"

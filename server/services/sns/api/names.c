@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/text.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 
 #define NAME_CHARS ALPHANUMERIC "-_"
 #define ID_CHARS   "0123456789abcdef-"

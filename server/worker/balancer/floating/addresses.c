@@ -4,11 +4,11 @@
 #include <unistd.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
 #include "server/base/list.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
 #include "server/net/floating.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"

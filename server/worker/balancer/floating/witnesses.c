@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/list.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/floating/cut_off.h"
 #include "storage/files/file.h"

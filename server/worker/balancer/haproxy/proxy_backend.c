@@ -1,7 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "proto/task/aws_times.h"
+#include "server/model/task/aws_times.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
 #include "server/worker/balancer/haproxy/proxy_cut.h"

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/balancing/ssl_policies.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/balancing/ssl_policies.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
 #include "server/worker/balancer/haproxy/proxy_conditions.h"
 #include "server/worker/balancer/haproxy/proxy_escape.h"

@@ -4,10 +4,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "proto/task/aws_times.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/number.h"
+#include "server/model/task/aws_times.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"

@@ -5,8 +5,8 @@
 
 #include <netinet/in.h>
 
-#include "proto/balancing/measurements.h"
 #include "server/base/list.h"
+#include "server/model/balancing/measurements.h"
 #include "server/worker/balancer/udp/udp_relay.h"
 
 enum { MAX_DATAGRAM_BYTES = 65536 };

@@ -4,9 +4,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "proto/task/aws_times.h"
-#include "proto/task/service_connect.h"
 #include "server/base/mem.h"
+#include "server/model/task/aws_times.h"
+#include "server/model/task/service_connect.h"
 #include "server/worker/balancer/haproxy/proxy_fallback.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 

@@ -16,9 +16,9 @@
 #include <unistd.h>
 
 #include "proto/limits/ecs.h"
-#include "proto/task/service_connect.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/service_connect.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/haproxy/proxy.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"

@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/service_connect.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
+#include "server/model/task/service_connect.h"
 #include "server/system/clock.h"
 #include "server/worker/network/connect/connect_proxy.h"
 #include "storage/files/file.h"

@@ -6,10 +6,10 @@
 #include <unistd.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_merge.h"
-#include "proto/task/task_network.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/task/task_network.h"
 #include "server/system/clock.h"
 #include "server/worker/network/filter/filter_files.h"
 #include "server/worker/network/filter/filter_kernel.h"

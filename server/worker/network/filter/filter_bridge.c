@@ -11,8 +11,8 @@
 #include <netinet/ether.h>
 #include <string.h>
 
-#include "proto/network/map_merge.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
 #include "server/worker/network/filter/filter_draft.h"
 
 /* The hook sees the ports of all bridges on the machine. The most frequent frames are matched

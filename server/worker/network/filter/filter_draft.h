@@ -6,8 +6,8 @@
  */
 #pragma once
 
-#include "proto/network/cidr.h"
-#include "proto/network/subnet_set.h"
+#include "server/model/network/cidr.h"
+#include "server/model/network/subnet_set.h"
 #include "server/worker/network/filter/filter_rules.h"
 #include "server/worker/network/filter/ruleset.h"
 

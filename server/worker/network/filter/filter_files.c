@@ -7,10 +7,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_draft.h"
 #include "server/worker/network/filter/filter_kernel.h"

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/network/map_merge.h"
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/network/filter/filter_draft.h"
 
 enum {

@@ -6,9 +6,9 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include "proto/network/map_merge.h"
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/network/filter/filter_draft.h"
 #include "server/worker/network/routes/route_plan.h"
 

@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_merge.h"
-#include "proto/network/map_needs.h"
-#include "proto/network/worker_groups.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/network/map_needs.h"
+#include "server/model/network/worker_groups.h"
 #include "server/net/local.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/haproxy/master_request.h"

@@ -13,8 +13,8 @@
 #include <stdint.h>
 
 #include "proto/network.pb-c.h"
-#include "proto/network/map_needs.h"
 #include "proto/supervise.pb-c.h"
+#include "server/model/network/map_needs.h"
 
 /* The chain that every inet table has. */
 #define FILTER_ONGOING    "ongoing"

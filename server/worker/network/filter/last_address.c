@@ -6,9 +6,9 @@
 #include <sys/stat.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/network/cidr.h"
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/file.h"
 

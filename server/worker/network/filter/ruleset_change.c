@@ -5,8 +5,8 @@
  */
 #include <string.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/mem.h"
+#include "server/model/network/cidr.h"
 #include "server/worker/network/filter/ruleset.h"
 
 /* The change to one table. */

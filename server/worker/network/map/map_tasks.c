@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/task_network.h"
 #include "server/base/mem.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/network/connect/connect_config.h"
 
 void map_tasks_add(struct map_tasks *tasks, const Worker__Assignment *assignment,

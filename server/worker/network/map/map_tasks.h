@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "proto/network/map_needs.h"
 #include "proto/worker.pb-c.h"
+#include "server/model/network/map_needs.h"
 
 /* Initialize to all zeroes. */
 struct map_tasks {

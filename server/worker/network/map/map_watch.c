@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_merge.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/network/map_merge.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/network/silence/machine_watch.h"

@@ -8,9 +8,9 @@
  * again only when all reconcilers are done, so changes that arrive faster than they can be applied
  * are batched.
  *
- * The worker requests only the tasks that its rules refer to (proto/network/map_needs.h). New rules
- * that refer to others are held back until those arrive, for at most MAP_HOLD_MS, so that replacing
- * a rule does not interrupt traffic that both versions allow.
+ * The worker requests only the tasks that its rules refer to (server/model/network/map_needs.h).
+ * New rules that refer to others are held back until those arrive, for at most MAP_HOLD_MS, so that
+ * replacing a rule does not interrupt traffic that both versions allow.
  */
 #pragma once
 

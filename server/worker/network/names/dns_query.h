@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/network/dns_view.h"
 #include "server/base/bytes.h"
+#include "server/model/network/dns_view.h"
 
 enum {
     DNS_HEADER_BYTES = 12,

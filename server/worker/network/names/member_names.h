@@ -1,6 +1,6 @@
 /*
- * Answers queries for the host names of members (proto/task/member.h) from the network map, so they
- * resolve without the agent and the managers. Does no I/O.
+ * Answers queries for the host names of members (server/model/task/member.h) from the network map,
+ * so they resolve without the agent and the managers. Does no I/O.
  */
 #pragma once
 

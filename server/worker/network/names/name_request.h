@@ -13,7 +13,7 @@ struct name_request {
     const char *vpc_id;        /* The VPC of the task; NULL if it is in none. */
     const char *cluster;       /* The cluster of the task; "" if that is unknown. */
     const char *search_domain; /* The task's first; NULL if it has none. */
-    /* The task's; NULL unless it resolves container names (proto/task/container_names.h). */
+    /* The task's; NULL unless it resolves container names (server/model/task/container_names.h). */
     const Network__Attachment *attachment;
     uint64_t client_id; /* The same for all requests from one network namespace. */
     /* Bytes of a cached answer that were read for this request. The task is charged for them. */

@@ -7,11 +7,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "proto/arn/arn.h"
-#include "proto/network/cidr.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
+#include "server/model/network/cidr.h"
 #include "server/net/local.h"
 #include "server/system/descriptors.h"
 #include "server/worker/network/names/cluster_names.h"

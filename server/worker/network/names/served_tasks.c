@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/limits/ecs.h"
-#include "proto/task/task_network.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/network_record.h"
 #include "storage/files/directory.h"

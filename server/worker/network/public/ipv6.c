@@ -9,9 +9,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/network/cidr.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/public/sysctl.h"
 #include "storage/files/directory.h"

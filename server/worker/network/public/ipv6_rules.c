@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/network/cidr.h"
+#include "server/model/network/cidr.h"
 #include "server/worker/network/public/ipv6.h"
 
 /* Cloud metadata endpoints, which serve the host's credentials. Each cloud has its own IPv6

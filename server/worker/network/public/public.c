@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
-#include "proto/network/map_merge.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/network/cidr.h"
+#include "server/model/network/map_merge.h"
 #include "server/system/log.h"
 #include "server/worker/network/network_conntrack.h"
 #include "server/worker/network/public/public_pool.h"

@@ -11,10 +11,10 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "server/base/crc32c.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/balancing/node_addresses.h"
 #include "server/worker/network/public/sysctl.h"
 #include "storage/files/file.h"
 

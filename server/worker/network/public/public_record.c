@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 #include "server/worker/supervisor/message_file.h"
 #include "storage/files/directory.h"
 

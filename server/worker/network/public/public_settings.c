@@ -3,12 +3,12 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include "proto/balancing/node_addresses.h"
 #include "proto/codec/message.h"
-#include "proto/network/cidr.h"
-#include "proto/task/task_network.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/balancing/node_addresses.h"
+#include "server/model/network/cidr.h"
+#include "server/model/task/task_network.h"
 #include "server/worker/supervisor/message_file.h"
 
 static const char file_name[] = "public";

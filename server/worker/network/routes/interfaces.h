@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "proto/network/cidr.h"
+#include "server/model/network/cidr.h"
 #include "server/worker/network/routes/netlink.h"
 
 struct interface_address {

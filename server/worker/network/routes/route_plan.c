@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/network/map_merge.h"
 #include "server/base/endian.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
 #include "server/worker/network/filter/filter_rules.h"
 
 enum {

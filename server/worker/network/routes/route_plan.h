@@ -8,9 +8,9 @@
 #include <stdint.h>
 
 #include "proto/network.pb-c.h"
-#include "proto/network/peer_route.h"
-#include "proto/network/subnet_set.h"
 #include "server/base/scope.h"
+#include "server/model/network/peer_route.h"
+#include "server/model/network/subnet_set.h"
 #include "server/worker/network/routes/interfaces.h"
 
 /* The IPv4 addresses at which a host is reached: its worker's address, and those of listeners that

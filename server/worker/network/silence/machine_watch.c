@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/model/network/cidr.h"
 #include "server/system/log.h"
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/network/silence/silence.h"

@@ -4,9 +4,9 @@
 #include <linux/netfilter.h>
 #include <string.h>
 
-#include "proto/network/virtual_address.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/network/virtual_address.h"
 #include "server/system/log.h"
 #include "server/worker/network/connect/connect_config.h"
 #include "server/worker/network/network_namespace.h"

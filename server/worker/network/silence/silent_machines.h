@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "proto/network/subnet_set.h"
+#include "server/model/network/subnet_set.h"
 
 enum { SILENCE_DEAD_MS = 5000 }; /* A shorter silence resets no connection. */
 

@@ -4,9 +4,9 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "proto/task/container_names.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/task/container_names.h"
 #include "server/worker/network/network_record.h"
 #include "server/worker/network/virtual/virtual_rules.h"
 #include "server/worker/network/virtual/virtual_task.h"

@@ -1,9 +1,9 @@
 #include "server/worker/network/virtual/virtual_rules.h"
 
-#include "proto/network/cidr.h"
-#include "proto/network/virtual_address.h"
-#include "proto/task/container_names.h"
 #include "server/base/text.h"
+#include "server/model/network/cidr.h"
+#include "server/model/network/virtual_address.h"
+#include "server/model/task/container_names.h"
 
 #define TABLE "ip " VIRTUAL_TABLE
 

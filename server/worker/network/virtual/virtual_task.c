@@ -5,10 +5,10 @@
 #include <linux/netfilter.h>
 #include <string.h>
 
-#include "proto/network/cidr.h"
-#include "proto/network/map_merge.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/network/cidr.h"
+#include "server/model/network/map_merge.h"
 #include "server/worker/network/map/map_watch.h"
 #include "server/worker/network/network_endpoint.h"
 #include "server/worker/network/network_namespace.h"

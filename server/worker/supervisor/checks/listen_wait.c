@@ -4,9 +4,9 @@
 #include <netinet/in.h>
 #include <sys/param.h>
 
-#include "proto/network/map_merge.h"
-#include "proto/task/docker_labels.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
+#include "server/model/task/docker_labels.h"
 #include "server/worker/network/map/map_watch.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/runtime/ports.h"

@@ -19,8 +19,8 @@
 #include <unistd.h>
 
 #include "proto/limits/volumes.h"
-#include "proto/task/volume_name.h"
 #include "server/base/mem.h"
+#include "server/model/task/volume_name.h"
 #include "server/system/clock.h"
 #include "server/worker/supervisor/process.h"
 #include "server/worker/volumes/encrypted_disk.h"

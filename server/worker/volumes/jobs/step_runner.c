@@ -9,10 +9,10 @@
 #include <sys/wait.h>
 
 #include "proto/codec/message.h"
-#include "proto/task/volume_name.h"
 #include "server/base/err.h"
 #include "server/base/list.h"
 #include "server/base/mem.h"
+#include "server/model/task/volume_name.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/system/spawn.h"

@@ -4,8 +4,8 @@
  */
 #pragma once
 
-#include "proto/efs/efs_volume.h"
 #include "proto/volume.pb-c.h"
+#include "server/model/efs/efs_volume.h"
 #include "server/worker/volumes/file_system_settings.h"
 #include "server/worker/volumes/sync/chore.h"
 

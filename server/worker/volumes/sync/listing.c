@@ -7,10 +7,10 @@
 #include <sys/stat.h>
 
 #include "proto/limits/volumes.h"
-#include "proto/task/volume_name.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
+#include "server/model/task/volume_name.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/limited_volume.h"
 #include "storage/files/directory.h"

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "proto/task/volume.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/volume.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/volumes/pool_volume.h"
 #include "server/worker/volumes/volumes.h"

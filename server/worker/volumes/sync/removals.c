@@ -9,10 +9,10 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/volumes.h"
-#include "proto/task/volume_name.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/volume_name.h"
 #include "server/system/log.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/sync/local_users.h"

@@ -4,12 +4,12 @@
 #include <math.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
-#include "proto/task/provider.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/base/timestamp.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/provider.h"
 #include "server/services/events/api/json/envelope.h"
 #include "server/services/events/api/json/pattern.h"
 #include "server/services/events/api/names.h"

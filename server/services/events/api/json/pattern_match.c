@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/mem.h"
+#include "server/model/network/cidr.h"
 #include "server/services/events/api/json/pattern.h"
 
 /* Return an object's first key, or NULL for any other value. */

@@ -1,8 +1,8 @@
 /* Validates patterns. */
 #include <string.h>
 
-#include "proto/network/cidr.h"
 #include "server/base/mem.h"
+#include "server/model/network/cidr.h"
 #include "server/services/events/api/json/pattern.h"
 
 enum { DEPTH_MAX = 10 };

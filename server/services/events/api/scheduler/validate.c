@@ -1,10 +1,10 @@
 /* Validates requests about schedules and their groups. */
 
 #include "proto/codec/message.h"
-#include "proto/cron/schedule.h"
-#include "proto/cron/time_zone_file.h"
 #include "proto/limits/ecs.h"
 #include "server/base/text.h"
+#include "server/cron/schedule.h"
+#include "server/cron/time_zone_file.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/json/document.h"
 #include "server/services/events/api/names.h"

@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/api/operation.h"
+#include "server/model/arn/arn.h"
 #include "server/services/events/api/targets/target.h"
 #include "server/services/sns/api/api.h"
 #include "server/services/sns/api/attributes.h"

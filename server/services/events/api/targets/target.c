@@ -3,12 +3,12 @@
 #include <string.h>
 #include <strings.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
 #include "server/api/iam/names.h"
 #include "server/api/kit/fields.h"
 #include "server/api/logs/names.h"
 #include "server/base/mem.h"
+#include "server/model/arn/arn.h"
 #include "server/services/events/api/json/document.h"
 #include "server/services/events/api/names.h"
 #include "server/services/events/api/targets/run_task.h"

@@ -4,11 +4,11 @@
 
 #include "proto/codec/message.h"
 #include "proto/network.pb-c.h"
-#include "proto/network/cidr.h"
-#include "proto/network/map_merge.h"
 #include "server/api/ec2/map/map.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/model/network/cidr.h"
+#include "server/model/network/map_merge.h"
 #include "server/services/fis/api/parameters.h"
 #include "storage/record.h"
 

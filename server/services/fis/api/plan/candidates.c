@@ -3,13 +3,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "proto/codec/message.h"
-#include "proto/task/fault_injection.h"
-#include "proto/task/provider.h"
 #include "server/api/access.h"
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/render.h"
+#include "server/model/arn/arn.h"
+#include "server/model/task/fault_injection.h"
+#include "server/model/task/provider.h"
 #include "server/services/fis/api/names.h"
 #include "server/services/rds/api/parts.h"
 

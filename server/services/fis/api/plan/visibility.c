@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/iam/service_role.h"
+#include "server/model/arn/arn.h"
 #include "server/services/fis/api/names.h"
 #include "server/services/rds/api/api.h"
 

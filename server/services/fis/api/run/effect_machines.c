@@ -1,11 +1,11 @@
 /* The actions that workers and managers carry out. Each is an injection (impair/injections.h). */
 #include <string.h>
 
-#include "proto/task/attributes.h"
-#include "proto/task/fault_injection.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/api/impair/inject.h"
 #include "server/api/impair/injections.h"
+#include "server/model/task/attributes.h"
+#include "server/model/task/fault_injection.h"
 #include "server/services/fis/api/machines/sources.h"
 #include "server/services/fis/api/run/effect.h"
 

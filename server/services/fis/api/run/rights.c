@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/arn/arn.h"
 #include "server/api/ecs/api.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/logs/tables.h"
+#include "server/model/arn/arn.h"
 #include "server/services/events/api/targets/rights.h"
 #include "server/services/fis/api/plan/visibility.h"
 #include "server/services/fis/api/run/experiment_log.h"

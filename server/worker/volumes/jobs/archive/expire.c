@@ -1,9 +1,9 @@
 /* Each snapshot of an archive owns the days from its own up to that of the next one. */
 #include <sys/param.h>
 
-#include "proto/task/archive_mark.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/archive_mark.h"
 #include "server/system/clock.h"
 #include "server/worker/volumes/jobs/archive/day.h"
 

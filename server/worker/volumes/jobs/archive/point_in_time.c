@@ -9,10 +9,10 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/volumes.h"
-#include "proto/task/archive_mark.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/base/timestamp.h"
+#include "server/model/task/archive_mark.h"
 #include "server/system/clock.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/jobs/archive/day.h"

@@ -2,9 +2,9 @@
 
 #include <jansson.h>
 
-#include "proto/task/repository.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/repository.h"
 
 #define SPACE    " \t\r\n"
 #define PASSWORD "RESTIC_PASSWORD"

@@ -1,0 +1,15 @@
+/*
+ * The command of an exec session that copies files (`cais compose cp`). The worker runs it itself,
+ * as the container's root, so the image needs no program for it.
+ *
+ *   COPY_COMMAND in PATH [archive] [directory]   extract standard input (server/system/tar.h)
+ *   COPY_COMMAND out PATH [follow]               write a tar archive to standard output
+ *
+ * Workers before 0.4.0 report that there is no such program.
+ */
+#pragma once
+
+#include "server/model/task/channel.h"
+
+#define COPY_COMMAND   "cais:copy"
+#define COPY_ATTRIBUTE CHANNEL_ATTRIBUTE /* Of workers that know it: both came with 0.4.0. */
