@@ -9,6 +9,8 @@ function(unity_of_layers)
         endif()
     endforeach()
     set_source_files_properties(proto/level/version.c PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON) # A generated file replaces it.
+    file(GLOB generated ${CMAKE_BINARY_DIR}/generated/*.c) # They are outside the source tree, so no group can name them.
+    set_source_files_properties(${generated} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
     unity(${layers})
 endfunction()
 cmake_language(DEFER CALL unity_of_layers)
