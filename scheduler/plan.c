@@ -27,10 +27,7 @@ struct plan_item *plan_add(struct plan *plan, enum plan_kind kind, uint64_t serv
 {
     struct plan_item *item;
 
-    if (plan->count == plan->cap) {
-        plan->cap = plan->cap ? plan->cap * 2 : 8;
-        plan->items = mem_resize(plan->items, plan->cap, sizeof *plan->items);
-    }
+    mem_reserve(plan->items, plan->count, plan->cap);
     item = &plan->items[plan->count++];
     *item = (struct plan_item){.kind = kind, .token = token, .service_seq = service_seq};
     return item;

@@ -258,7 +258,7 @@ static bool read_list(struct json *json, const ProtobufCFieldDescriptor *field,
     while (has_next(json, &container)) {
         struct place element = {.parent = place, .index = *count};
 
-        *items = message_array_grow(*items, *count, size);
+        *items = mem_grow(*items, *count, size);
         if (!read_value(json, field, &element, *items + *count * size))
             return false;
         *count += 1;
@@ -299,7 +299,7 @@ static bool read_map(struct json *json, const ProtobufCFieldDescriptor *field,
     while (has_next(json, &container)) {
         scope(message_free) ProtobufCMessage *entry = message_new(&ecs__map_entry__descriptor);
 
-        *entries = message_array_grow(*entries, *count, sizeof **entries);
+        *entries = mem_grow(*entries, *count, sizeof **entries);
         if (!read_entry(json, place, (Ecs__MapEntry *)entry))
             return false;
         if (((Ecs__MapEntry *)entry)->value)
@@ -332,7 +332,7 @@ static bool read_keyed(struct json *json, const ProtobufCFieldDescriptor *field,
             return false;
         entry = message_new(type);
         message_member(entry, char *, name->offset) = mem_string(at.member);
-        *entries = message_array_grow(*entries, *count, sizeof(ProtobufCMessage *));
+        *entries = mem_grow(*entries, *count, sizeof(ProtobufCMessage *));
         (*entries)[(*count)++] = entry;
         if (!read_message(json, value->descriptor, &at,
                           &message_member(entry, ProtobufCMessage *, value->offset)))

@@ -108,12 +108,6 @@ size_t message_value_size(ProtobufCType type)
     }
 }
 
-/* The capacity is the next power of two. */
-void *message_array_grow(void *items, size_t count, size_t size)
-{
-    return (count & (count - 1)) == 0 ? mem_resize(items, count ? 2 * count : 1, size) : items;
-}
-
 bool message_equals(const ProtobufCMessage *a, const ProtobufCMessage *b)
 {
     size_t len = protobuf_c_message_get_packed_size(a);

@@ -54,10 +54,6 @@ bool message_has_value(const ProtobufCMessage *message, const char *field);
 /* Return the size of a value of this type in a message, or in the array of a repeated field. */
 size_t message_value_size(ProtobufCType type);
 
-/* Make space for one more element in an array of `count` elements that only this function has
- * grown. Takes ownership of `items` and returns the new array. */
-void *message_array_grow(void *items, size_t count, size_t size);
-
 /* Like message_has_value(), but also false for 0 and for a message whose fields all have such
  * default values. Always true for a non-empty list. */
 bool message_has_non_default(const ProtobufCMessage *message, const char *field);

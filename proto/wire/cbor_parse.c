@@ -404,7 +404,7 @@ static bool read_list(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
     while (has_next(cbor, &container)) {
         struct place element = {.parent = place, .index = *count};
 
-        *items = message_array_grow(*items, *count, size);
+        *items = mem_grow(*items, *count, size);
         if (!read_value(cbor, field, &element, *items + *count * size))
             return false;
         *count += 1;
@@ -460,7 +460,7 @@ static bool read_map(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
             return false;
         if (!((Ecs__MapEntry *)entry)->value)
             continue;
-        *entries = message_array_grow(*entries, *count, sizeof **entries);
+        *entries = mem_grow(*entries, *count, sizeof **entries);
         (*entries)[(*count)++] = (Ecs__MapEntry *)steal(entry);
     }
     return reader_check_keys(&cbor->reader, *entries, *count, place);
@@ -487,7 +487,7 @@ static bool read_keyed(struct cbor *cbor, const ProtobufCFieldDescriptor *field,
         ProtobufCMessage *entry = message_new(type);
         char **name = &message_member(entry, char *, type->fields[0].offset);
 
-        *entries = message_array_grow(*entries, *count, sizeof(ProtobufCMessage *));
+        *entries = mem_grow(*entries, *count, sizeof(ProtobufCMessage *));
         (*entries)[(*count)++] = entry;
         if (!read_key(cbor, name) || !read_item(cbor, &head) ||
             !read_message(cbor, &head, value->descriptor,

@@ -199,7 +199,7 @@ static bool read_list(struct parser *parser, const struct element *element,
         const struct place inner = {.parent = place, .index = *count};
         struct element item;
 
-        *items = message_array_grow(*items, *count, size);
+        *items = mem_grow(*items, *count, size);
         if (!open_element(parser, &item) ||
             !read_value(parser, &item, field, &inner, *items + *count * size))
             return false;

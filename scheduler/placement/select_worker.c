@@ -141,10 +141,7 @@ static void choose_best(struct branch *leaf)
 
 static void append(struct branch *leaf, const struct candidate *candidate)
 {
-    if (leaf->count == leaf->cap) {
-        leaf->cap = leaf->cap ? leaf->cap * 2 : 8;
-        leaf->candidates = mem_resize(leaf->candidates, leaf->cap, sizeof *leaf->candidates);
-    }
+    mem_reserve(leaf->candidates, leaf->count, leaf->cap);
     leaf->candidates[leaf->count++] = *candidate;
 }
 
@@ -185,10 +182,7 @@ static void put_back(struct branch *leaf, const struct candidate *candidate)
         insert(leaf, candidate);
         return;
     }
-    if (leaf->run_end == leaf->run_cap) {
-        leaf->run_cap = leaf->run_cap ? leaf->run_cap * 2 : 8;
-        leaf->run = mem_resize(leaf->run, leaf->run_cap, sizeof *leaf->run);
-    }
+    mem_reserve(leaf->run, leaf->run_end, leaf->run_cap);
     leaf->run[leaf->run_end++] = *candidate;
 }
 

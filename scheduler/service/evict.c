@@ -45,10 +45,7 @@ static bool is_due(struct batch *batch, uint64_t at_ms, uint64_t now_ms)
 
 static void add(struct batch *batch, const struct task *task)
 {
-    if (batch->count == batch->cap) {
-        batch->cap = batch->cap ? batch->cap * 2 : 64;
-        batch->tasks = mem_resize(batch->tasks, batch->cap, sizeof *batch->tasks);
-    }
+    mem_reserve(batch->tasks, batch->count, batch->cap);
     batch->tasks[batch->count++] = task;
 }
 

@@ -13,10 +13,7 @@ void port_set_fini(struct port_set *set)
 
 static void add(struct port_set *set, uint32_t key)
 {
-    if (set->count == set->cap) {
-        set->cap = set->cap ? set->cap * 2 : 4;
-        set->keys = mem_resize(set->keys, set->cap, sizeof *set->keys);
-    }
+    mem_reserve(set->keys, set->count, set->cap);
     set->keys[set->count++] = key;
 }
 
@@ -71,10 +68,7 @@ static struct resource_amount *resource_at(struct resource_set *set, uint32_t na
     for (size_t i = 0; i < set->count; i++)
         if (set->resources[i].name == name)
             return &set->resources[i];
-    if (set->count == set->cap) {
-        set->cap = set->cap ? set->cap * 2 : 2;
-        set->resources = mem_resize(set->resources, set->cap, sizeof *set->resources);
-    }
+    mem_reserve(set->resources, set->count, set->cap);
     set->resources[set->count] = (struct resource_amount){.name = name};
     return &set->resources[set->count++];
 }

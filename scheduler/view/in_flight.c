@@ -29,10 +29,7 @@ void flight_join(struct flight *flight, struct task_group *task_group)
 
 void flight_hold(struct flight *flight, struct worker *worker)
 {
-    if (flight->count == flight->cap) {
-        flight->cap = flight->cap ? flight->cap * 2 : 4;
-        flight->workers = mem_resize(flight->workers, flight->cap, sizeof(struct worker *));
-    }
+    mem_reserve(flight->workers, flight->count, flight->cap);
     flight->workers[flight->count++] = worker;
     worker->cpu_held += flight->need.cpu;
     worker->memory_held += flight->need.memory;

@@ -47,11 +47,7 @@ void view_cluster_drop(struct view *view, struct cluster *cluster)
 
 static void join(struct cluster *cluster, struct worker *worker)
 {
-    if (cluster->worker_count == cluster->worker_cap) {
-        cluster->worker_cap = cluster->worker_cap ? cluster->worker_cap * 2 : 8;
-        cluster->workers =
-            mem_resize(cluster->workers, cluster->worker_cap, sizeof(struct worker *));
-    }
+    mem_reserve(cluster->workers, cluster->worker_count, cluster->worker_cap);
     worker->cluster = cluster;
     worker->slot = cluster->worker_count;
     cluster->workers[cluster->worker_count++] = worker;

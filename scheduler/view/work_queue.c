@@ -107,11 +107,7 @@ static void push(struct work_queue *work_queue, struct work_wake wake)
 {
     size_t at = work_queue->wake_count++;
 
-    if (at == work_queue->wake_cap) {
-        work_queue->wake_cap = work_queue->wake_cap ? work_queue->wake_cap * 2 : 16;
-        work_queue->wakes =
-            mem_resize(work_queue->wakes, work_queue->wake_cap, sizeof *work_queue->wakes);
-    }
+    mem_reserve(work_queue->wakes, at, work_queue->wake_cap);
     for (; at && wakes_before(&wake, &work_queue->wakes[(at - 1) / 2]); at = (at - 1) / 2)
         work_queue->wakes[at] = work_queue->wakes[(at - 1) / 2];
     work_queue->wakes[at] = wake;

@@ -53,6 +53,11 @@ void *mem_resize(void *old, size_t count, size_t size)
     return memory;
 }
 
+void *mem_grow(void *items, size_t count, size_t size)
+{
+    return (count & (count - 1)) == 0 ? mem_resize(items, count > 0 ? 2 * count : 1, size) : items;
+}
+
 void *mem_copy(const void *from, size_t len)
 {
     void *memory;

@@ -23,6 +23,21 @@ void *mem_zeroed(size_t count, size_t size) __attribute__((returns_nonnull));
  * The caller frees the result. */
 void *mem_resize(void *old, size_t count, size_t size) __attribute__((returns_nonnull));
 
+/* Make space for one more element in an array of `count` elements that only this function has
+ * grown: its capacity is the next power of two. Takes ownership of `items` and returns the new
+ * array. */
+void *mem_grow(void *items, size_t count, size_t size);
+
+/* Make space for items[count] in an array that records its capacity, so that it keeps its memory
+ * when it is emptied and filled again. Evaluates its arguments more than once. */
+#define mem_reserve(items, count, capacity)                                                        \
+    do {                                                                                           \
+        if ((count) >= (capacity)) {                                                               \
+            (capacity) = (count) > 0 ? 2 * (count) : 4;                                            \
+            (items) = mem_resize(items, capacity, sizeof(__typeof__(*(items))));                   \
+        }                                                                                          \
+    } while (0)
+
 /* Return a copy that the caller frees, or NULL for NULL. */
 void *mem_copy(const void *from, size_t len);
 char *mem_string(const char *text);

@@ -10,10 +10,7 @@ enum { JOIN_BYTES = 16 << 10 }; /* Below this size, copying is cheaper than anot
 
 static struct buffer *chunks_add(struct chunks *chunks)
 {
-    if (chunks->count == chunks->cap) {
-        chunks->cap = chunks->cap ? chunks->cap * 2 : 4;
-        chunks->all = mem_resize(chunks->all, chunks->cap, sizeof *chunks->all);
-    }
+    mem_reserve(chunks->all, chunks->count, chunks->cap);
     must(chunks->all);
     chunks->all[chunks->count] = (struct buffer){0};
     return &chunks->all[chunks->count++];

@@ -34,10 +34,7 @@ static void collect_process(void *context, pid_t pid)
     /* Only a direct child is trusted to name its container in its process name. */
     if (process.parent == getpid())
         (void)sscanf(process.name, STRESS_NAME, &process.group);
-    if (scan->count == scan->capacity) {
-        scan->capacity = scan->capacity ? 2 * scan->capacity : 256;
-        scan->processes = mem_resize(scan->processes, scan->capacity, sizeof *scan->processes);
-    }
+    mem_reserve(scan->processes, scan->count, scan->capacity);
     scan->processes[scan->count++] = process;
 }
 

@@ -112,10 +112,7 @@ void log_batch_add(struct log_batch *lines, const struct log_line *line, struct 
 {
     struct log_stream_entry *stream = &lines->streams[line->stream];
 
-    if (lines->count == lines->cap) {
-        lines->cap = lines->cap ? 2 * lines->cap : 16;
-        lines->items = mem_resize(lines->items, lines->cap, sizeof *lines->items);
-    }
+    mem_reserve(lines->items, lines->count, lines->cap);
     buffer_append(&lines->text, text.base, text.len);
     lines->items[lines->count] = *line;
     lines->items[lines->count++].end = (uint32_t)lines->text.len;

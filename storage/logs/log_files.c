@@ -38,10 +38,7 @@ int chunk_location_read(const char *dir, const struct chunk_location *location, 
 static void add_chunk(struct store_files *files, const struct chunk_head *head, uint64_t file,
                       uint64_t at)
 {
-    if (files->chunk_count == files->chunk_cap) {
-        files->chunk_cap = files->chunk_cap ? 2 * files->chunk_cap : 64;
-        files->chunks = mem_resize(files->chunks, files->chunk_cap, sizeof *files->chunks);
-    }
+    mem_reserve(files->chunks, files->chunk_count, files->chunk_cap);
     files->chunks[files->chunk_count++] = (struct chunk_location){*head, file, at};
 }
 

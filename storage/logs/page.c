@@ -93,10 +93,7 @@ void log_page_add(struct log_page *page, const struct log_line *line, const char
 
     if (page->is_truncated && (log_line_compare(line, &page->bound) > 0) != page->backward)
         return;
-    if (page->count == page->cap) {
-        page->cap = page->cap ? 2 * page->cap : 64;
-        page->items = mem_resize(page->items, page->cap, sizeof *page->items);
-    }
+    mem_reserve(page->items, page->count, page->cap);
     found = &page->items[page->count++];
     *found = (struct log_found){.line = *line, .stream = mem_string(stream), .len = text.len};
     found->text = mem_resize(NULL, text.len + 1, 1);

@@ -77,10 +77,7 @@ struct metric_series *series_add(struct series_table *table, struct bytes key, u
         id = table->next_id ? table->next_id : 1;
     if (id < table->next_id || id == UINT32_MAX)
         return NULL;
-    if (table->count == table->capacity) {
-        table->capacity = table->capacity ? 2 * table->capacity : SLOTS_MIN;
-        table->items = mem_resize(table->items, table->capacity, sizeof *table->items);
-    }
+    mem_reserve(table->items, table->count, table->capacity);
     series = &table->items[table->count++];
     *series =
         (struct metric_series){.key = mem_copy(key.base, key.len),

@@ -22,10 +22,7 @@ void metric_sets_fini(struct metric_sets *sets)
 /* Takes ownership of the set's buckets. */
 static void append(struct metric_sets *sets, const struct metric_set *set)
 {
-    if (sets->count == sets->capacity) {
-        sets->capacity = sets->capacity ? 2 * sets->capacity : 16;
-        sets->items = mem_resize(sets->items, sets->capacity, sizeof *sets->items);
-    }
+    mem_reserve(sets->items, sets->count, sets->capacity);
     sets->items[sets->count++] = *set;
 }
 

@@ -211,7 +211,7 @@ static size_t add_reports(const Balancer__TargetGroup *group, Balancer__BalanceR
         report->number = group->targets[i]->number;
         report->health = STATE__HEALTH_STATE__HEALTH_HEALTHY;
         report->idle = group->targets[i]->draining;
-        request->targets = message_array_grow(request->targets, request->n_targets, sizeof(void *));
+        request->targets = mem_grow(request->targets, request->n_targets, sizeof(void *));
         request->targets[request->n_targets++] = report;
         healthy_count += group->targets[i]->health == report->health;
     }

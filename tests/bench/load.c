@@ -79,10 +79,7 @@ static void count_acknowledged(struct load *load, uint64_t took_ns)
 {
     if (load->counting_ns == 0)
         return;
-    if (load->latency_count == load->latency_cap) {
-        load->latency_cap = load->latency_cap ? 2 * load->latency_cap : 1 << 16;
-        load->latencies_us = mem_resize(load->latencies_us, load->latency_cap, sizeof(uint32_t));
-    }
+    mem_reserve(load->latencies_us, load->latency_count, load->latency_cap);
     took_ns = took_ns / 1000 > UINT32_MAX ? UINT32_MAX : took_ns / 1000;
     load->latencies_us[load->latency_count++] = (uint32_t)took_ns;
 }

@@ -105,8 +105,7 @@ int main(int argc, char **argv)
         return 2;
     }
     while (fgets(text, sizeof text, file)) {
-        if (count == cap)
-            lines = mem_resize(lines, cap = cap ? cap * 2 : 1024, sizeof *lines);
+        mem_reserve(lines, count, cap);
         if (parse(text, &lines[count]) < 0) {
             fprintf(stderr, "history_check: line %zu makes no sense\n", count + 1);
             return 2;

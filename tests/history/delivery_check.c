@@ -67,8 +67,7 @@ int main(int argc, char **argv)
         return 2;
     }
     while (parsed && fgets(text, sizeof text, file)) {
-        if (count == cap)
-            ops = mem_resize(ops, cap = cap ? cap * 2 : 1024, sizeof *ops);
+        mem_reserve(ops, count, cap);
         parsed = parse(text, &ops[count++]);
     }
     fclose(file);

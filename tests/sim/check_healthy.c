@@ -39,10 +39,7 @@ static void fini(struct checker *checker)
 
 static void on_stored(struct healthy *h, const struct fact *fact)
 {
-    if (fact->entry.index >= h->stored_capacity) {
-        h->stored_capacity = 2 * (fact->entry.index + 1);
-        h->stored_us = mem_resize(h->stored_us, h->stored_capacity, sizeof *h->stored_us);
-    }
+    mem_reserve(h->stored_us, fact->entry.index, h->stored_capacity);
     while (h->stored_count <= fact->entry.index)
         h->stored_us[h->stored_count++] = fact->at_us;
 }

@@ -128,10 +128,7 @@ static void add_run(struct picture *picture, const struct fact *fact)
 
 static void add_row(struct fact **rows, size_t *count, size_t *capacity, const struct fact *fact)
 {
-    if (*count == *capacity) {
-        *capacity = *capacity ? 2 * *capacity : 64;
-        *rows = mem_resize(*rows, *capacity, sizeof **rows);
-    }
+    mem_reserve(*rows, *count, *capacity);
     (*rows)[(*count)++] = *fact;
 }
 
@@ -139,10 +136,7 @@ static const char *save_string(struct seen_rows *rows, const char *text)
 {
     if (!text || !*text)
         return "";
-    if (rows->text_count == rows->text_capacity) {
-        rows->text_capacity = rows->text_capacity ? 2 * rows->text_capacity : 64;
-        rows->texts = mem_resize(rows->texts, rows->text_capacity, sizeof *rows->texts);
-    }
+    mem_reserve(rows->texts, rows->text_count, rows->text_capacity);
     return rows->texts[rows->text_count++] = mem_string(text);
 }
 

@@ -77,10 +77,7 @@ void sim_set(struct sim *sim, struct event *event, uint64_t at_us)
     sim_unset(sim, event);
     event->at_us = at_us > sim->now_us ? at_us : sim->now_us;
     event->order = ++sim->order;
-    if (sim->count == sim->capacity) {
-        sim->capacity = sim->capacity ? 2 * sim->capacity : 64;
-        sim->queue = mem_resize(sim->queue, sim->capacity, sizeof(struct event *));
-    }
+    mem_reserve(sim->queue, sim->count, sim->capacity);
     put(sim, ++sim->count, event);
     sift_up(sim, event);
 }

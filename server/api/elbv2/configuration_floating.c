@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "proto/codec/message.h"
 #include "server/api/ecs/instance/flapping.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/words.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/api/operator/tables.h"
+#include "server/base/mem.h"
 
 /* ---- listeners */
 
@@ -31,7 +31,7 @@ static void owners_offer(struct owners *owners, struct owner candidate)
             return;
         }
     }
-    owners->items = message_array_grow(owners->items, owners->count, sizeof candidate);
+    owners->items = mem_grow(owners->items, owners->count, sizeof candidate);
     owners->items[owners->count++] = candidate;
 }
 

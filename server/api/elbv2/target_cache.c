@@ -3,8 +3,8 @@
 #include <search.h>
 #include <string.h>
 
-#include "proto/codec/message.h"
 #include "server/api/ecs/instance/flapping.h"
+#include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/sorted.h"
 
@@ -48,7 +48,7 @@ static int add_target(void *context, const struct target *target)
         health.reason = copy(cached, target->health->reason, strlen(target->health->reason) + 1);
         kept.health = copy(cached, &health, sizeof health);
     }
-    cached->targets = message_array_grow(cached->targets, cached->count, sizeof kept);
+    cached->targets = mem_grow(cached->targets, cached->count, sizeof kept);
     cached->targets[cached->count++] = kept;
     return WALK_CONTINUE;
 }

@@ -8,8 +8,7 @@ static void add(struct policy_uses *uses, enum policy_use use, const char *arn)
     size_t *count = &uses->of[use].count;
     char ***arns = &uses->of[use].arns;
 
-    if (*count == 0 || (*count & (*count - 1)) == 0) /* Double the capacity. */
-        *arns = mem_resize(*arns, *count ? 2 * *count : 1, sizeof **arns);
+    *arns = mem_grow(*arns, *count, sizeof **arns);
     (*arns)[(*count)++] = mem_string(arn);
 }
 

@@ -35,10 +35,7 @@ void apply_problem(struct apply *a, Command__ErrorCode code, const char *format,
 
 static void changes_add(struct changes *changes, struct change change)
 {
-    if (changes->count == changes->cap) {
-        changes->cap = changes->cap ? changes->cap * 2 : 16;
-        changes->items = mem_resize(changes->items, changes->cap, sizeof *changes->items);
-    }
+    mem_reserve(changes->items, changes->count, changes->cap);
     changes->items[changes->count++] = change;
 }
 

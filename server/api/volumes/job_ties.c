@@ -4,6 +4,7 @@
 
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
 #include "server/model/task/member.h"
 #include "server/model/task/volume.h"
 
@@ -19,7 +20,7 @@ static void seq_set_add(struct seq_set *set, uint64_t seq)
 {
     if (seq_set_has(set, seq))
         return;
-    set->items = message_array_grow(set->items, set->count, sizeof *set->items);
+    set->items = mem_grow(set->items, set->count, sizeof *set->items);
     set->items[set->count++] = seq;
 }
 

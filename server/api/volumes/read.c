@@ -9,6 +9,7 @@
 #include "server/api/kit/paging.h"
 #include "server/api/volumes/describe.h"
 #include "server/api/volumes/find.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "storage/record.h"
 
@@ -60,8 +61,7 @@ static int add_worker(void *context, struct txn *txn, uint64_t seq)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (!text_equals(worker->name, request->worker) && !text_equals(worker->id, request->worker))
         return WALK_CONTINUE;
-    listing->worker_seqs =
-        message_array_grow(listing->worker_seqs, listing->worker_count, sizeof(uint64_t));
+    listing->worker_seqs = mem_grow(listing->worker_seqs, listing->worker_count, sizeof(uint64_t));
     listing->worker_seqs[listing->worker_count++] = seq;
     return WALK_CONTINUE;
 }

@@ -1,6 +1,7 @@
 #include "server/api/volumes/sites.h"
 
 #include "server/api/render.h"
+#include "server/base/mem.h"
 
 static int read_site(struct txn *txn, struct site *site)
 {
@@ -26,7 +27,7 @@ int sites_read(struct txn *txn, const Volume__Volume *volume, struct sites *out)
 
     out->volume = volume;
     while (scan_next(&scan, &copy)) {
-        out->items = message_array_grow(out->items, out->count, sizeof *out->items);
+        out->items = mem_grow(out->items, out->count, sizeof *out->items);
         out->items[out->count] = (struct site){.copy = scan_take(&scan)};
         scan.error = read_site(txn, &out->items[out->count++]);
     }

@@ -153,10 +153,7 @@ static void hold(struct log_lines *lines, struct log_source *source, size_t len)
 {
     uint64_t now = clock_steady_ms();
 
-    if (lines->held_count == lines->held_capacity) {
-        lines->held_capacity = 2 * lines->held_capacity + 1;
-        lines->held = mem_resize(lines->held, lines->held_capacity, sizeof *lines->held);
-    }
+    mem_reserve(lines->held, lines->held_count, lines->held_capacity);
     if (lines->held_count == 0)
         lines->held_since_ms = now;
     lines->held[lines->held_count++] = (struct held_lines){.source = source,

@@ -8,7 +8,7 @@
 #include "server/base/mem.h"
 #include "server/base/sorted.h"
 
-enum { FIRST_CAPACITY = 1024, MILLION = 1000 * 1000 };
+enum { MILLION = 1000 * 1000 };
 
 void load_stats_add(struct load_stats *stats, struct load_stats_request request)
 {
@@ -16,10 +16,7 @@ void load_stats_add(struct load_stats *stats, struct load_stats_request request)
         stats->dropped++;
         return;
     }
-    if (stats->count == stats->capacity) {
-        stats->capacity = stats->capacity ? 2 * stats->capacity : FIRST_CAPACITY;
-        stats->requests = mem_resize(stats->requests, stats->capacity, sizeof *stats->requests);
-    }
+    mem_reserve(stats->requests, stats->count, stats->capacity);
     stats->requests[stats->count++] = request;
 }
 

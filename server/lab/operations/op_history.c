@@ -9,7 +9,7 @@
 #include "server/base/text.h"
 #include "server/base/utf8.h"
 
-enum { FUNCTION_BYTES = 40, VALUE_SHOWN_BYTES = 60, ERROR_BYTES = 200, FIRST_CAPACITY = 256 };
+enum { FUNCTION_BYTES = 40, VALUE_SHOWN_BYTES = 60, ERROR_BYTES = 200 };
 
 #define LATENCY_MAX_NS 1e14 /* Longer than any load. */
 
@@ -114,10 +114,7 @@ static char *record_invocation(struct op_history *history, const struct op_line 
     function = intern_function(history, line->function);
     if (!function)
         return mem_format("`f` must have at most %d different values", OP_HISTORY_FUNCTIONS_MAX);
-    if (history->count == history->capacity) {
-        history->capacity = MAX(2 * history->capacity, FIRST_CAPACITY);
-        history->ops = mem_resize(history->ops, history->capacity, sizeof *history->ops);
-    }
+    mem_reserve(history->ops, history->count, history->capacity);
     if (!history->open)
         history->open = json_object();
     json_object_set_new(

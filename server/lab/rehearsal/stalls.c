@@ -38,8 +38,7 @@ void stalls_add(struct stalls *stalls, int64_t from_ms, int64_t until_ms)
     }
     stall.ms = (unsigned)(until_ms - stall.from_ms);
     stall.earlier_ms = sum_before_ms(stalls, stall.from_ms);
-    if (powerof2(stalls->count))
-        stalls->all = mem_resize(stalls->all, 2 * stalls->count + 1, sizeof stall);
+    stalls->all = mem_grow(stalls->all, stalls->count, sizeof stall);
     stalls->all[stalls->count++] = stall;
 }
 

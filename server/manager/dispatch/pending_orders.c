@@ -25,10 +25,7 @@ void pending_orders_add(struct pending_orders *pending, uint64_t index, uint64_t
         pending_orders_reset(pending, index);
         return;
     }
-    if (pending->count == pending->cap) {
-        pending->cap = pending->cap ? 2 * pending->cap : 8;
-        pending->items = mem_resize(pending->items, pending->cap, sizeof *pending->items);
-    }
+    mem_reserve(pending->items, pending->count, pending->cap);
     pending->items[pending->count++] = (struct pending_order){index, task_seq};
     pending->newest = index;
 }

@@ -8,6 +8,7 @@
 #include "scheduler/placement/fit.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/manager/dispatch/assignments.h"
 
@@ -95,8 +96,7 @@ static void add_candidate(void *context, const struct fit_candidate *candidate)
     Prefetch__PrefetchResponse *response = listing->response;
     uint64_t seq = candidate->deployment_seq;
 
-    response->deployments =
-        message_array_grow(response->deployments, response->n_deployments, sizeof seq);
+    response->deployments = mem_grow(response->deployments, response->n_deployments, sizeof seq);
     response->deployments[response->n_deployments++] = seq;
     if (!seqmap_get(&listing->handled, seq) &&
         (!listing->next.deployment_seq || seq < listing->next.deployment_seq))

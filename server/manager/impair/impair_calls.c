@@ -105,8 +105,7 @@ static void add_order(Impair__ImpairResponse *response, const Impair__Injection 
     order->fault = (Impair__Fault *)message_copy(&injection->fault->base);
     order->remaining_ms = injection_remaining_ms(injection, core_loop_wall_ms());
     order->progress = part->progress;
-    response->orders =
-        message_array_grow(response->orders, response->n_orders, sizeof(Impair__Order *));
+    response->orders = mem_grow(response->orders, response->n_orders, sizeof(Impair__Order *));
     response->orders[response->n_orders++] = order;
     response->digest = crc32c(response->digest, identity, sizeof identity);
 }

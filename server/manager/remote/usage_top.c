@@ -71,10 +71,7 @@ static void add_line(struct usages_walk *walk, const char *worker, const Worker_
     }
     if (top->question->top->containers != (container != NULL))
         return;
-    if (top->count == top->capacity) {
-        top->capacity = top->capacity ? 2 * top->capacity : 256;
-        top->lines = mem_resize(top->lines, top->capacity, sizeof *top->lines);
-    }
+    mem_reserve(top->lines, top->count, top->capacity);
     line = &top->lines[top->count++];
     *line = (struct line){.rate = *rate, .weight = weight_of(rate, top->question->top->by)};
     hex_put(task->id.data, USAGES_ID_BYTES, line->task);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "server/base/mem.h"
 #include "server/base/sorted.h"
 #include "server/model/task/task_network.h"
 
@@ -69,7 +70,7 @@ void map_scope_add(Network__Scope *scope, uint64_t key)
 
     if (at < scope->n_keys && scope->keys[at] == key)
         return;
-    scope->keys = message_array_grow(scope->keys, scope->n_keys, sizeof key);
+    scope->keys = mem_grow(scope->keys, scope->n_keys, sizeof key);
     memmove(scope->keys + at + 1, scope->keys + at, (scope->n_keys++ - at) * sizeof key);
     scope->keys[at] = key;
 }

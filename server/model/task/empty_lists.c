@@ -69,7 +69,7 @@ static void record_path(Ecs__RegisterTaskDefinitionRequest *spec, const struct p
                         void **items)
 {
     (void)items;
-    spec->empty_lists = message_array_grow(spec->empty_lists, spec->n_empty_lists, sizeof(char *));
+    spec->empty_lists = mem_grow(spec->empty_lists, spec->n_empty_lists, sizeof(char *));
     spec->empty_lists[spec->n_empty_lists++] = path_text(path);
 }
 

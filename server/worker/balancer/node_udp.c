@@ -64,7 +64,7 @@ static void plan_add_port(Balancer__UdpPlan *plan, const struct node *node,
         port->shares[i]->weight = port->n_shares == 1 ? 1 : shares[i].weight; /* As with TCP. */
         plan_add_group(plan, node, shares[i].group->seq);
     }
-    plan->ports = message_array_grow(plan->ports, plan->n_ports, sizeof(Balancer__UdpPort *));
+    plan->ports = mem_grow(plan->ports, plan->n_ports, sizeof(Balancer__UdpPort *));
     plan->ports[plan->n_ports++] = port;
 }
 

@@ -48,7 +48,7 @@ static struct entry *find_or_add(struct prefetch *prefetch, uint64_t deployment)
         if (prefetch->entries[i].deployment == deployment)
             return &prefetch->entries[i];
     prefetch->entries =
-        message_array_grow(prefetch->entries, prefetch->entry_count, sizeof *prefetch->entries);
+        mem_grow(prefetch->entries, prefetch->entry_count, sizeof *prefetch->entries);
     prefetch->entries[prefetch->entry_count] = (struct entry){.deployment = deployment};
     return &prefetch->entries[prefetch->entry_count++];
 }
@@ -93,7 +93,7 @@ static void set_space_limits(const struct prefetch *prefetch, const struct entry
         const Prefetch__Result *result = prefetch->entries[i].result;
 
         for (size_t j = 0; result && result != own->result && j < result->n_images; j++) {
-            images = message_array_grow(images, count, sizeof(Prefetch__Stored *));
+            images = mem_grow(images, count, sizeof(Prefetch__Stored *));
             images[count++] = result->images[j];
         }
     }

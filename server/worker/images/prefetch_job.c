@@ -104,7 +104,7 @@ static void add_stored(Prefetch__Result *result, const Oci__Image *image)
 
     stored->digest = mem_string(image->digest);
     stored->size_bytes = image->size;
-    result->images = message_array_grow(result->images, result->n_images, sizeof stored);
+    result->images = mem_grow(result->images, result->n_images, sizeof stored);
     result->images[result->n_images++] = stored;
 }
 

@@ -332,7 +332,7 @@ void effects_report(const struct effects *effects, Impair__ImpairRequest *reques
         if (effect->problem)
             outcome->problem = mem_string(effect->problem);
         request->outcomes =
-            message_array_grow(request->outcomes, request->n_outcomes, sizeof(Impair__Outcome *));
+            mem_grow(request->outcomes, request->n_outcomes, sizeof(Impair__Outcome *));
         request->outcomes[request->n_outcomes++] = outcome;
     }
 }

@@ -61,10 +61,7 @@ static void add(struct ended *ended, const char *dir, const char *task_id)
     if (stat(entry.path, &st) == 0)
         entry.since = st.st_mtim;
     entry.bytes = size_of(entry.path);
-    if (ended->count == ended->capacity) {
-        ended->capacity = ended->capacity ? 2 * ended->capacity : ENDED_KEPT + 1;
-        ended->entries = mem_resize(ended->entries, ended->capacity, sizeof entry);
-    }
+    mem_reserve(ended->entries, ended->count, ended->capacity);
     ended->entries[ended->count++] = entry;
 }
 

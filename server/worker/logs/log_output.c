@@ -42,9 +42,7 @@ static void add_line(Worker__ContainerLines *container, uint64_t ms, uint64_t po
     line->position = position;
     line->text.len = len;
     line->text.data = mem_copy(text, len);
-    if ((container->n_lines & (container->n_lines + 1)) == 0) /* Double the capacity. */
-        container->lines =
-            mem_resize(container->lines, 2 * (container->n_lines + 1), sizeof *container->lines);
+    container->lines = mem_grow(container->lines, container->n_lines, sizeof *container->lines);
     container->lines[container->n_lines++] = line;
 }
 

@@ -110,10 +110,7 @@ static size_t add_piece(struct log_reader *reader, size_t offset, struct log_off
         reader->gap = offset;
     reader->end.position = piece.cursor.position + piece.len;
     reader->end.lines = piece.cursor.lines + log_count_lines(reader->text.base + offset, piece.len);
-    if (reader->count == reader->cap) {
-        reader->cap = reader->cap ? 2 * reader->cap : 16;
-        reader->pieces = mem_resize(reader->pieces, reader->cap, sizeof piece);
-    }
+    mem_reserve(reader->pieces, reader->count, reader->cap);
     reader->pieces[reader->count++] = piece;
     return piece.len;
 }

@@ -209,7 +209,7 @@ static void note_bridge_port(void *context, const struct nlmsghdr *message)
     if (!netlink_attribute(message, sizeof *header, IFLA_MASTER, &master, sizeof master) ||
         master != ports->bridge || !name || !text_starts_with(mnl_attr_get_str(name), "veth"))
         return;
-    ports->devices = message_array_grow(ports->devices, ports->count, sizeof *ports->devices);
+    ports->devices = mem_grow(ports->devices, ports->count, sizeof *ports->devices);
     ports->devices[ports->count++] = header->ifi_index;
 }
 

@@ -148,8 +148,8 @@ static char *bind_host_ports(struct binder *binder, const Ecs__ContainerDefiniti
                       : mem_string("host ports need a worker with an IPv4 address");
         if (problem)
             return problem;
-        container->host_bindings = message_array_grow(container->host_bindings,
-                                                      container->n_host_bindings, sizeof(void *));
+        container->host_bindings =
+            mem_grow(container->host_bindings, container->n_host_bindings, sizeof(void *));
         container->host_bindings[container->n_host_bindings++] =
             (State__Binding *)message_copy(&binding.base);
     }

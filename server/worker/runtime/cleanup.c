@@ -46,10 +46,7 @@ static void ids_fini(struct ids *ids)
 /* Takes ownership of `id`. */
 static void ids_add(struct ids *ids, char *id)
 {
-    if (ids->count == ids->capacity) {
-        ids->capacity = ids->capacity ? 2 * ids->capacity : 16;
-        ids->list = mem_resize(ids->list, ids->capacity, sizeof *ids->list);
-    }
+    mem_reserve(ids->list, ids->count, ids->capacity);
     ids->list[ids->count++] = id;
 }
 

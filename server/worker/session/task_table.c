@@ -292,10 +292,7 @@ static struct agent_action *plan_add(struct agent_plan *plan, enum agent_action_
 {
     struct agent_action *action;
 
-    if (plan->count == plan->capacity) {
-        plan->capacity = plan->capacity ? 2 * plan->capacity : 16;
-        plan->actions = mem_resize(plan->actions, plan->capacity, sizeof *plan->actions);
-    }
+    mem_reserve(plan->actions, plan->count, plan->capacity);
     action = &plan->actions[plan->count++];
     *action = (struct agent_action){.kind = kind, .task_id = task_id};
     return action;

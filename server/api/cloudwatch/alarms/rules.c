@@ -11,6 +11,7 @@
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "server/api/cloudwatch/alarms/write.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 
 /* A composite alarm and the result of evaluating it. */
@@ -69,7 +70,7 @@ static void add_composite(struct composites *all, State__Alarm *alarm)
     item = mem_new(struct composite);
     item->alarm = alarm;
     item->rule = rule;
-    all->items = message_array_grow(all->items, all->count, sizeof(struct composite *));
+    all->items = mem_grow(all->items, all->count, sizeof(struct composite *));
     memmove(all->items + at + 1, all->items + at, (all->count++ - at) * sizeof(struct composite *));
     all->items[at] = item;
 }

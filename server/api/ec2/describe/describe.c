@@ -11,6 +11,7 @@
 #include "server/api/ec2/map/map.h"
 #include "server/api/kit/paging.h"
 #include "server/api/text.h"
+#include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/model/network/map_merge.h"
 
@@ -219,7 +220,7 @@ static void items_add(struct items *items, const char *position, const ProtobufC
 
     if (!page_accept_text(&items->page, position))
         return;
-    *views = message_array_grow(*views, *count, sizeof(void *));
+    *views = mem_grow(*views, *count, sizeof(void *));
     (*views)[(*count)++] = message_copy(view);
 }
 

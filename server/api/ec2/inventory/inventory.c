@@ -78,7 +78,7 @@ size_t inventory_count(const struct inventory *inventory, enum kind kind)
 void inventory_put(struct inventory *inventory, Vpc__Resource *resource)
 {
     size_t at = count_up_to(inventory, resource->id);
-    Vpc__Resource **items = message_array_grow(inventory->items, inventory->count, sizeof(void *));
+    Vpc__Resource **items = mem_grow(inventory->items, inventory->count, sizeof(void *));
 
     memmove(items + at + 1, items + at, (inventory->count++ - at) * sizeof(void *));
     items[at] = resource;

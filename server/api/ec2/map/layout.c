@@ -221,8 +221,8 @@ static void add_opaque(Network__Group *group, const struct resource_record *reco
     for (size_t rest = record->terms.len; at < len - record->terms.len; rest >>= 7)
         data[at++] = (uint8_t)(rest > 0x7f ? rest | 0x80 : rest);
     memcpy(data + at, record->terms.base, record->terms.len);
-    base->unknown_fields = message_array_grow(base->unknown_fields, base->n_unknown_fields,
-                                              sizeof *base->unknown_fields);
+    base->unknown_fields =
+        mem_grow(base->unknown_fields, base->n_unknown_fields, sizeof *base->unknown_fields);
     base->unknown_fields[base->n_unknown_fields++] =
         (ProtobufCMessageUnknownField){id, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, len, data};
 }

@@ -9,7 +9,7 @@
 #include "server/model/network/map_scope.h"
 
 #define PUT_LAST(array, count, item)                                                               \
-    ((array) = message_array_grow((array), (count), sizeof *(array)), (array)[count] = (item))
+    ((array) = mem_grow((array), (count), sizeof *(array)), (array)[count] = (item))
 
 /* ---- one cohort */
 
@@ -100,8 +100,8 @@ static void insert(struct cohort_list *list, uint64_t key, struct cohort *cohort
 {
     size_t at = numbers_lower_bound(list->keys, list->count, key), moved = list->count - at;
 
-    list->keys = message_array_grow(list->keys, list->count, sizeof key);
-    list->items = message_array_grow(list->items, list->count++, sizeof(void *));
+    list->keys = mem_grow(list->keys, list->count, sizeof key);
+    list->items = mem_grow(list->items, list->count++, sizeof(void *));
     memmove(list->keys + at + 1, list->keys + at, moved * sizeof key);
     memmove(list->items + at + 1, list->items + at, moved * sizeof(void *));
     list->keys[at] = key;

@@ -42,8 +42,8 @@ static struct map_piece *peer_of(struct map_index *index, uint64_t seq)
 
     if (at < count && index->peer_seqs[at] == seq)
         return &index->peers[at];
-    index->peer_seqs = message_array_grow(index->peer_seqs, count, sizeof seq);
-    index->peers = message_array_grow(index->peers, count, sizeof *index->peers);
+    index->peer_seqs = mem_grow(index->peer_seqs, count, sizeof seq);
+    index->peers = mem_grow(index->peers, count, sizeof *index->peers);
     memmove(index->peer_seqs + at + 1, index->peer_seqs + at, (count - at) * sizeof seq);
     memmove(index->peers + at + 1, index->peers + at, (count - at) * sizeof *index->peers);
     index->peer_seqs[at] = seq;
@@ -158,7 +158,7 @@ static int follow_change(void *context, struct txn *txn, struct bytes key, struc
     } else {
         index->time_count = 0; /* No part is older than a change of level 2. */
     }
-    index->times_ms = message_array_grow(index->times_ms, index->time_count, sizeof(uint64_t));
+    index->times_ms = mem_grow(index->times_ms, index->time_count, sizeof(uint64_t));
     index->times_ms[index->time_count++] = change->time_ms;
     message_free(&change->base);
     return err_up(r);

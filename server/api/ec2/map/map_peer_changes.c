@@ -3,6 +3,7 @@
 #include "proto/codec/message.h"
 #include "server/api/ec2/map/map.h"
 #include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/record.h"
 
 struct walk {
@@ -23,7 +24,7 @@ static int add_change(void *context, struct txn *txn, struct bytes key, struct b
         return err_up(r);
     walk->has_other = change->kind != NETWORK__CHANGE_KIND__CHANGE_PEER ||
                       be64_get(key.base) != walk->next_number;
-    changes->items = message_array_grow(changes->items, changes->count, sizeof *changes->items);
+    changes->items = mem_grow(changes->items, changes->count, sizeof *changes->items);
     changes->items[changes->count++] = (struct map_peer_change){change->seq, walk->next_number++};
     message_free(&change->base);
     return walk->has_other;

@@ -25,8 +25,8 @@ const struct record_table map_virtual_table = {.id = TABLE_VIRTUAL_SERVICE,
 
 #define APPEND(message, member, item)                                                              \
     do {                                                                                           \
-        (message)->member = message_array_grow((message)->member, (message)->n_##member,           \
-                                               sizeof *(message)->member);                         \
+        (message)->member =                                                                        \
+            mem_grow((message)->member, (message)->n_##member, sizeof *(message)->member);         \
         (message)->member[(message)->n_##member++] = (item);                                       \
     } while (0)
 

@@ -6,6 +6,7 @@
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/console/summaries.h"
 #include "server/api/operator/services/condition.h"
+#include "server/base/mem.h"
 
 struct row {
     enum condition condition;
@@ -63,7 +64,7 @@ static int add_service(void *context, const State__Service *service)
     if (!summary_matches(service->name, rows->request->match))
         return WALK_CONTINUE;
     row.summary = (Operator__ServiceSummary *)steal(summary);
-    rows->all = message_array_grow(rows->all, rows->count, sizeof *rows->all);
+    rows->all = mem_grow(rows->all, rows->count, sizeof *rows->all);
     rows->all[rows->count++] = row;
     return WALK_CONTINUE;
 }

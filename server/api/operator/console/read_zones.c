@@ -8,6 +8,7 @@
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/console/summaries.h"
 #include "server/api/operator/tables.h"
+#include "server/base/mem.h"
 
 enum {
     WORKER_TASKS_MAX = 48, /* Tasks per worker whose groups are reported. */
@@ -85,7 +86,7 @@ static int add_worker(void *context, struct txn *txn, uint64_t seq)
         return WALK_CONTINUE;
     zone->matching_workers++;
     summary = summary_of(worker, usage);
-    zone->workers = message_array_grow(zone->workers, zone->n_workers, sizeof *zone->workers);
+    zone->workers = mem_grow(zone->workers, zone->n_workers, sizeof *zone->workers);
     zone->workers[zone->n_workers++] = summary;
     return err_up(summary_cluster(txn, worker->cluster_seq, &zones->cluster, &summary->cluster));
 }

@@ -3,6 +3,7 @@
 #include "server/api/cloudwatch/alarms/names.h"
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/elbv2/tables.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 
 struct linked_alarm {
@@ -127,7 +128,7 @@ static int add_alarm(struct txn *txn, struct alarm_links *links, State__Alarm *r
     for (size_t i = 0; spec && i < spec->n_metrics && r == 0; i++)
         if (spec->metrics[i]->metric_stat && spec->metrics[i]->metric_stat->metric)
             r = link_metric(txn, links, spec->metrics[i]->metric_stat->metric, &alarm);
-    links->alarms = message_array_grow(links->alarms, links->n_alarms, sizeof alarm);
+    links->alarms = mem_grow(links->alarms, links->n_alarms, sizeof alarm);
     links->alarms[links->n_alarms++] = alarm;
     return err_up(r);
 }

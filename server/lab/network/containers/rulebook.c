@@ -79,11 +79,7 @@ static struct packets_effect effect_of(const struct writer *writer, const struct
 static void append_rule(struct writer *writer, enum packets_direction direction,
                         struct packets_match match, struct packets_effect effect)
 {
-    if (writer->end == writer->capacity) {
-        writer->capacity = 2 * writer->capacity + 16;
-        writer->book.rules =
-            mem_resize(writer->book.rules, writer->capacity, sizeof *writer->book.rules);
-    }
+    mem_reserve(writer->book.rules, writer->end, writer->capacity);
     writer->book.rules[writer->end++] = (struct packets_rule){direction, match, effect};
     if (!packets_effect_is_none(&effect))
         writer->book.count = writer->end;

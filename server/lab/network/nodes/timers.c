@@ -91,10 +91,8 @@ void timer_set(struct timers *timers, struct timer *timer, uint64_t due_us)
         heap_remove(timers, timer);
     if (due_us == UINT64_MAX)
         return;
-    if (++timers->count >= timers->capacity) {
-        timers->capacity = 2 * timers->count;
-        timers->heap = mem_resize(timers->heap, timers->capacity, sizeof(struct timer *));
-    }
+    timers->count++;
+    mem_reserve(timers->heap, timers->count, timers->capacity);
     timer->due_us = due_us;
     sift(timers, timer, timers->count);
     if (due_us < timers->armed_us)

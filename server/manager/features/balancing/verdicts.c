@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/codec/message.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/targets.h"
 #include "server/api/operator/tables.h"
@@ -310,7 +309,7 @@ static int each_target(void *context, const struct target *target)
     verdict->health = health;
     verdict->drained = drained;
     decision->out->verdicts =
-        message_array_grow(decision->out->verdicts, decision->out->n_verdicts, sizeof(void *));
+        mem_grow(decision->out->verdicts, decision->out->n_verdicts, sizeof(void *));
     decision->out->verdicts[decision->out->n_verdicts++] = verdict;
     return decision->out->n_verdicts < VERDICTS_MAX ? WALK_CONTINUE : WALK_STOP;
 }

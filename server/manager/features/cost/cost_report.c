@@ -6,6 +6,7 @@
 #include "proto/codec/message.h"
 #include "server/api/operator/cost/api.h"
 #include "server/api/operator/cost/range.h"
+#include "server/base/mem.h"
 
 /* A group's totals in one period. */
 struct total {
@@ -75,8 +76,7 @@ static void list_accounts(struct report *report)
 
         if (usage_account_parse((char *)report->parts.base + at, &listed.account) &&
             is_requested(report->query->request, &listed.account)) {
-            report->accounts =
-                message_array_grow(report->accounts, report->account_count, sizeof listed);
+            report->accounts = mem_grow(report->accounts, report->account_count, sizeof listed);
             report->accounts[report->account_count++] = listed;
         }
         at += strlen(listed.text) + 1;

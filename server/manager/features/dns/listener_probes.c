@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/api/elbv2/node_ports.h"
+#include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/machine_checks/probe.h"
 #include "server/net/address.h"
@@ -40,8 +41,8 @@ static void add_port(void *context, const struct node_port *port)
         !probe_resolve(port->address, (uint16_t)port->port, &probe.to) ||
         probe.to.ss_family != AF_INET || address_is_loopback((struct sockaddr *)&probe.to))
         return;
-    round->listeners = message_array_grow(round->listeners, round->count, sizeof *round->listeners);
-    round->probes = message_array_grow(round->probes, round->count, sizeof probe);
+    round->listeners = mem_grow(round->listeners, round->count, sizeof *round->listeners);
+    round->probes = mem_grow(round->probes, round->count, sizeof probe);
     round->listeners[round->count] = (struct probed_listener){
         .port = port->port,
         .balancer_seq = port->balancer->seq,

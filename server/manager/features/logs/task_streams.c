@@ -8,6 +8,7 @@
 #include "server/api/logs/streams.h"
 #include "server/api/logs/tables.h"
 #include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/logs/log_service_internal.h"
@@ -33,7 +34,7 @@ static int read_groups(struct txn *txn, struct groups *out)
     const State__LogGroup *record;
 
     while (scan_next(&scan, &record)) {
-        out->items = message_array_grow(out->items, out->count, sizeof *out->items);
+        out->items = mem_grow(out->items, out->count, sizeof *out->items);
         out->items[out->count++] = (struct group){record->id, mem_string(record->name)};
     }
     return err_up(scan.error);

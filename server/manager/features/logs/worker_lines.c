@@ -145,7 +145,7 @@ static void add_container(struct store_job *store_job, const Worker__ContainerLi
         add_text(lines, &line, &from->text);
     }
     group_batch->runs =
-        message_array_grow(group_batch->runs, group_batch->run_count, sizeof *group_batch->runs);
+        mem_grow(group_batch->runs, group_batch->run_count, sizeof *group_batch->runs);
     group_batch->runs[group_batch->run_count++] =
         (struct tally_run){lines->count, container->sent_ms};
 }

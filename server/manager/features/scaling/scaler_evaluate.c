@@ -181,11 +181,7 @@ static int add_scaled(struct service_scan *service_scan, const State__Scaling *s
     r = table_service(service_scan->txn, scaling->service_seq, &service);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    if (service_scan->count == service_scan->capacity) {
-        service_scan->capacity = service_scan->capacity ? 2 * service_scan->capacity : 16;
-        service_scan->items =
-            mem_resize(service_scan->items, service_scan->capacity, sizeof *service_scan->items);
-    }
+    mem_reserve(service_scan->items, service_scan->count, service_scan->capacity);
     item = &service_scan->items[service_scan->count++];
     *item = (struct scaled){.scaling = (State__Scaling *)message_copy(&scaling->base),
                             .desired = service->desired_count};

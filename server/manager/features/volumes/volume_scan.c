@@ -7,6 +7,7 @@
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/job_draft.h"
+#include "server/base/mem.h"
 
 struct due_backup {
     uint64_t tried_ms, volume_seq;
@@ -171,7 +172,7 @@ static int start_backups(struct survey *survey)
 static int visit(struct survey *survey, const Volume__Volume *volume)
 {
     if (backup_is_due(volume, survey->wall_ms)) {
-        survey->due = message_array_grow(survey->due, survey->due_count, sizeof *survey->due);
+        survey->due = mem_grow(survey->due, survey->due_count, sizeof *survey->due);
         survey->due[survey->due_count++] =
             (struct due_backup){volume->backup_tried_ms, volume->seq};
     }

@@ -4,6 +4,7 @@
 
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
+#include "server/base/mem.h"
 #include "server/services/events/api/json/event_json.h"
 #include "server/services/events/api/json/pattern.h"
 #include "server/system/log.h"
@@ -64,8 +65,7 @@ static int read_listeners(struct router *router, struct txn *txn, const State__B
     while (scan_next(&scan, &rule)) {
         if (rule->kinds == 0)
             continue;
-        router->listeners =
-            message_array_grow(router->listeners, router->count, sizeof *router->listeners);
+        router->listeners = mem_grow(router->listeners, router->count, sizeof *router->listeners);
         router->listeners[router->count++] = (struct listener){
             mem_string(rule->spec->name), document_parse(rule->spec->event_pattern), rule->kinds,
             rule->since_event};

@@ -4,6 +4,7 @@
 #include "server/api/kit/fields.h"
 #include "server/api/kit/paging.h"
 #include "server/api/kit/tag_list.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/engines.h"
@@ -72,7 +73,7 @@ static int add_item(struct render *render, const struct db_kind *kind, const voi
     ProtobufCMessage ***items = &message_member(response, ProtobufCMessage **, list->offset);
     size_t *count = &message_member(response, size_t, list->quantifier_offset);
 
-    *items = message_array_grow(*items, *count, sizeof **items);
+    *items = mem_grow(*items, *count, sizeof **items);
     return err_up(db_describe(render->txn, render->settings, kind, record, &(*items)[(*count)++]));
 }
 
@@ -130,8 +131,8 @@ static void add_engine_version(struct render *render, const struct db_engine *en
     item.major_engine_version = family + strlen(engine->name);
     item.db_parameter_group_family = family;
     item.status = (char *)"available";
-    response->db_engine_versions = message_array_grow(
-        response->db_engine_versions, response->n_db_engine_versions, sizeof(void *));
+    response->db_engine_versions =
+        mem_grow(response->db_engine_versions, response->n_db_engine_versions, sizeof(void *));
     response->db_engine_versions[response->n_db_engine_versions++] =
         (void *)message_copy(&item.base);
 }

@@ -4,6 +4,7 @@
 
 #include "proto/codec/json.h"
 #include "server/api/secretsmanager/tables.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/system/random_bytes.h"
 
@@ -11,7 +12,7 @@ enum { PASSWORD_CHARS = 28 };
 
 int db_plan_add(struct db_plan *plan, ProtobufCMessage *request)
 {
-    plan->steps = message_array_grow(plan->steps, plan->count, sizeof *plan->steps);
+    plan->steps = mem_grow(plan->steps, plan->count, sizeof *plan->steps);
     plan->steps[plan->count++] = (struct db_step){.request = request};
     return DB_PLANNED;
 }

@@ -5,6 +5,7 @@
  */
 #include "proto/limits/volumes.h"
 #include "server/api/secretsmanager/tables.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/manager/plan.h"
@@ -33,7 +34,7 @@ static int read_sources(struct pass *pass)
     while (scan_next(&scan, &instance)) {
         struct source *source;
 
-        pass->sources = message_array_grow(pass->sources, pass->source_count, sizeof *source);
+        pass->sources = mem_grow(pass->sources, pass->source_count, sizeof *source);
         source = &pass->sources[pass->source_count++];
         *source = (struct source){.instance = scan_take(&scan)};
         scan.error = db_parts_read(scan.txn, instance, &source->parts);

@@ -10,6 +10,7 @@
 #include "server/api/cloudmap/tables.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/operator/api.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/model/task/service_connect.h"
 #include "server/services/rds/api/api.h"
@@ -52,8 +53,8 @@ static void add_sets(struct access *access, const Hosted__Zone *zone, const Host
             (text_equals(node->name, zone->name) &&
              (text_equals(type, "NS") || text_equals(type, "SOA"))))
             continue;
-        hidden->names = message_array_grow(hidden->names, hidden->count, sizeof *hidden->names);
-        hidden->types = message_array_grow(hidden->types, hidden->count, sizeof *hidden->types);
+        hidden->names = mem_grow(hidden->names, hidden->count, sizeof *hidden->names);
+        hidden->types = mem_grow(hidden->types, hidden->count, sizeof *hidden->types);
         hidden->names[hidden->count] = access_record_name(access, node->name);
         hidden->types[hidden->count++] = access_text(access, "%s", type);
     }

@@ -2,6 +2,7 @@
 #include "proto/limits/route53.h"
 #include "server/api/elbv2/dns_name.h"
 #include "server/api/kit/tables_write.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/services/route53/api/apply.h"
 #include "server/services/route53/api/names.h"
@@ -64,7 +65,7 @@ static int load_node(struct batch *batch, const char *name, Hosted__Node **out)
         return err_up(r);
     text_set(&(*out)->zone_id, batch->zone->id);
     text_set(&(*out)->name, name);
-    batch->nodes = message_array_grow(batch->nodes, batch->node_count, sizeof(void *));
+    batch->nodes = mem_grow(batch->nodes, batch->node_count, sizeof(void *));
     memmove(batch->nodes + low + 1, batch->nodes + low,
             (batch->node_count++ - low) * sizeof(void *));
     batch->nodes[low] = *out;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/wire/xml.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 
 enum { NAME_CHARS = 40, CODE_POINT_MAX = 0x10ffff, ELEMENTS_MAX = 4096 };
@@ -149,7 +150,7 @@ static int add_element(struct reader *reader, const char *parent)
                          path, reader->schema->root);
     if (out->count == ELEMENTS_MAX)
         return s3_malformed(reader->refusal);
-    out->items = message_array_grow(out->items, out->count, sizeof *out->items);
+    out->items = mem_grow(out->items, out->count, sizeof *out->items);
     out->items[out->count++] = (struct s3_element){.path = *known};
     return 0;
 }
@@ -184,7 +185,7 @@ static int read_root(struct reader *reader)
     if (next_markup(&reader->xml) != TOKEN_BEGIN ||
         strcmp(reader->xml.name, reader->schema->root) != 0)
         return s3_malformed(reader->refusal);
-    out->items = message_array_grow(NULL, 0, sizeof *out->items);
+    out->items = mem_grow(NULL, 0, sizeof *out->items);
     out->items[out->count++] = (struct s3_element){.path = ""};
     if (read_content(reader) != 0)
         return S3_REFUSED;

@@ -30,10 +30,7 @@ static void item_fini(struct s3_item *item)
 
 void s3_items_add(struct s3_items *items, struct s3_item *item)
 {
-    if (items->count == items->capacity) {
-        items->capacity = 2 * items->capacity + 1;
-        items->at = mem_resize(items->at, items->capacity, sizeof *items->at);
-    }
+    mem_reserve(items->at, items->count, items->capacity);
     item->sequence = items->added_count++;
     items->at[items->count++] = *item;
     *item = (struct s3_item){0};

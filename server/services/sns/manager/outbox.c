@@ -117,7 +117,7 @@ static void add_message(struct outbox *outbox, const State__TopicMessage *record
         *topic_box = (struct topic_box){.name = mem_string(record->topic)};
     }
     topic_box->messages =
-        message_array_grow(topic_box->messages, topic_box->count, sizeof *topic_box->messages);
+        mem_grow(topic_box->messages, topic_box->count, sizeof *topic_box->messages);
     topic_box->messages[topic_box->count++] = record->seq;
 }
 
@@ -550,7 +550,7 @@ static void report_messages(struct topic_box *topic_box, Command__EndDeliveries 
             topic_box->messages[kept++] = seq;
             continue;
         }
-        out->messages = message_array_grow(out->messages, out->n_messages, sizeof seq);
+        out->messages = mem_grow(out->messages, out->n_messages, sizeof seq);
         out->messages[out->n_messages++] = seq;
     }
     topic_box->count = kept;
@@ -580,7 +580,7 @@ static void report_cursors(struct topic_box *topic_box, Command__EndDeliveries *
         if (!subscriber->is_dirty || topic_box->count == 0 ||
             topic_box->messages[0] > subscriber->passed || out->n_cursors >= REPORT_MAX)
             continue;
-        out->cursors = message_array_grow(out->cursors, out->n_cursors, sizeof *out->cursors);
+        out->cursors = mem_grow(out->cursors, out->n_cursors, sizeof *out->cursors);
         out->cursors[out->n_cursors++] = cursor_of(topic_box, subscriber);
         subscriber->is_dirty = false;
     }

@@ -402,8 +402,8 @@ void addresses_report(const struct addresses *addresses, Balancer__BalanceReques
         report->is_held = address->is_held;
         report->priority = address->priority;
         report->problem = mem_string(address->problem ? address->problem : "");
-        request->addresses = message_array_grow(request->addresses, request->n_addresses,
-                                                sizeof(Balancer__AddressReport *));
+        request->addresses =
+            mem_grow(request->addresses, request->n_addresses, sizeof(Balancer__AddressReport *));
         request->addresses[request->n_addresses++] = report;
     }
 }

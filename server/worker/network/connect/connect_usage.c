@@ -9,7 +9,6 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "proto/codec/message.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
@@ -76,7 +75,7 @@ static void read_row(char *line, Worker__ProxyUsage *out)
     if (strcmp(row[SVNAME], "FRONTEND") != 0 || number_prefix(row[CONN_TOT]) == 0 ||
         out->n_endpoints == CONNECT_ENDPOINTS_MAX)
         return;
-    out->endpoints = message_array_grow(out->endpoints, out->n_endpoints, sizeof *out->endpoints);
+    out->endpoints = mem_grow(out->endpoints, out->n_endpoints, sizeof *out->endpoints);
     out->endpoints[out->n_endpoints++] = endpoint_new(seq, row);
 }
 

@@ -14,8 +14,8 @@ enum {
 
 #define APPEND(message, member, item)                                                              \
     do {                                                                                           \
-        (message)->member = message_array_grow((message)->member, (message)->n_##member,           \
-                                               sizeof(message)->member[0]);                        \
+        (message)->member =                                                                        \
+            mem_grow((message)->member, (message)->n_##member, sizeof(message)->member[0]);        \
         (message)->member[(message)->n_##member++] = (item);                                       \
     } while (0)
 

@@ -15,8 +15,8 @@ void map_tasks_add(struct map_tasks *tasks, const Worker__Assignment *assignment
 
     if (!tasks || task_addresses(definition) == 0)
         return;
-    tasks->ids = message_array_grow(tasks->ids, tasks->count, sizeof(void *));
-    tasks->attachments = message_array_grow(tasks->attachments, tasks->count, sizeof(void *));
+    tasks->ids = mem_grow(tasks->ids, tasks->count, sizeof(void *));
+    tasks->attachments = mem_grow(tasks->attachments, tasks->count, sizeof(void *));
     tasks->ids[tasks->count] = mem_string(assignment->task_id);
     tasks->attachments[tasks->count++] =
         task_has_address(definition) ? (Network__Attachment *)message_copy(&attachment->base)

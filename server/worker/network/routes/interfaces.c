@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/codec/message.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 
@@ -31,7 +30,7 @@ static void on_address(void *context, const struct nlmsghdr *message)
         !netlink_attribute(message, sizeof *header, IFA_ADDRESS, found.address.bytes, len))
         return;
     found.address.prefix = (uint8_t)(8 * len);
-    all->list = message_array_grow(all->list, all->count, sizeof found);
+    all->list = mem_grow(all->list, all->count, sizeof found);
     all->list[all->count++] = found;
 }
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/codec/message.h"
 #include "server/base/endian.h"
 #include "server/base/mem.h"
 #include "server/model/network/map_merge.h"
@@ -58,7 +57,7 @@ static bool machine_has(const struct machine_addresses *machine, uint32_t addres
 
 static void machine_add(struct machine_addresses *machine, uint32_t address)
 {
-    machine->list = message_array_grow(machine->list, machine->count, sizeof address);
+    machine->list = mem_grow(machine->list, machine->count, sizeof address);
     machine->list[machine->count++] = address;
 }
 

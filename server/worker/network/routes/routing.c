@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/codec/message.h"
 #include "server/base/endian.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
@@ -42,7 +41,7 @@ static uint32_t table_of_machines(uint32_t subnet)
 
 static void append(struct routing *routing, struct routing_entry entry)
 {
-    routing->list = message_array_grow(routing->list, routing->count, sizeof entry);
+    routing->list = mem_grow(routing->list, routing->count, sizeof entry);
     routing->list[routing->count++] = entry;
 }
 

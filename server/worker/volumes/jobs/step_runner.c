@@ -155,7 +155,7 @@ void step_runner_report(struct step_runner *runner, Volume__SyncRequest *request
         result->job_id = job->order->job_id;
         result->step = job->order->step;
         request->results =
-            message_array_grow(request->results, request->n_results, sizeof(Volume__StepResult *));
+            mem_grow(request->results, request->n_results, sizeof(Volume__StepResult *));
         request->results[request->n_results++] = result;
         job->delivery = SENT;
     }

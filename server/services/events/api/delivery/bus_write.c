@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "server/api/state/record_cache.h"
+#include "server/base/mem.h"
 #include "server/services/events/api/json/event_json.h"
 
 struct held_bus {
@@ -148,8 +149,7 @@ static State__BusEvent *add_pending(struct apply *a, enum state_change_type type
     event->cluster_seq = cluster_seq;
     event->service_seq = service_seq;
     text_set(&event->id, id);
-    a->bus->pending =
-        message_array_grow(a->bus->pending, a->bus->n_pending, sizeof(State__BusEvent *));
+    a->bus->pending = mem_grow(a->bus->pending, a->bus->n_pending, sizeof(State__BusEvent *));
     a->bus->pending[a->bus->n_pending++] = event;
     return event;
 }

@@ -46,7 +46,7 @@ static void add_block(Impair__Packets *packets, uint32_t address, uint32_t bits)
 
     block->address = address;
     block->bits = bits;
-    packets->peers = message_array_grow(packets->peers, packets->n_peers, sizeof(Impair__Block *));
+    packets->peers = mem_grow(packets->peers, packets->n_peers, sizeof(Impair__Block *));
     packets->peers[packets->n_peers++] = block;
 }
 

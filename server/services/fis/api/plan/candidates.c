@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/codec/message.h"
 #include "server/api/access.h"
 #include "server/api/ec2/inventory/inventory.h"
 #include "server/api/render.h"
+#include "server/base/mem.h"
 #include "server/model/arn/arn.h"
 #include "server/model/task/fault_injection.h"
 #include "server/model/task/provider.h"
@@ -36,8 +36,7 @@ struct resource {
 void candidates_add(struct candidates *candidates, char *arn, const char *zone, const char *name,
                     uint64_t seq)
 {
-    candidates->items =
-        message_array_grow(candidates->items, candidates->count, sizeof *candidates->items);
+    candidates->items = mem_grow(candidates->items, candidates->count, sizeof *candidates->items);
     candidates->items[candidates->count++] =
         (struct candidate){arn, mem_string(zone), mem_string(name), seq};
 }

@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#include "proto/codec/message.h"
 #include "proto/limits/volumes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -87,7 +86,7 @@ static char *add_day(const struct step *step, uint64_t day, struct chain *chain)
             upload.mark.time_ms < archive_needed_from_ms(snapshot_ms))
             continue;
         snprintf(upload.id, sizeof upload.id, "%s", snapshot_id(item));
-        chain->uploads = message_array_grow(chain->uploads, chain->count, sizeof upload);
+        chain->uploads = mem_grow(chain->uploads, chain->count, sizeof upload);
         chain->uploads[chain->count++] = upload;
     }
     keep_last_run(chain);
