@@ -4,6 +4,7 @@
 
 #include "scheduler/view/view_internal.h"
 #include "scheduler/view/worker_class.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/model/cluster_query/query.h"
 

@@ -3,19 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 
 #define CAP_MIN 8u
-
-uint64_t text_hash(const char *text)
-{
-    uint64_t hash = 0xcbf29ce484222325u;
-
-    for (; *text; text++)
-        hash = (hash ^ (unsigned char)*text) * 0x100000001b3u;
-    return hash;
-}
 
 static size_t home(const struct textmap *map, uint64_t hash)
 {

@@ -32,6 +32,3 @@ void textmap_add(struct textmap *map, const char *key, void *value);
 
 /* Does nothing if there is no such key. */
 void textmap_remove(struct textmap *map, const char *key);
-
-/* FNV-1a. */
-uint64_t text_hash(const char *text);

@@ -9,6 +9,7 @@
 #include "proto/wire/rest.h"
 #include "server/api/kit/rules.h"
 #include "server/api/kit/table.h"
+#include "server/base/fnv.h"
 #include "server/base/must.h"
 
 enum { TARGET_CHARS = 100 };
@@ -81,14 +82,6 @@ const struct operation *operation_search_target(const char *target)
     return found;
 }
 
-/* FNV-1a, continued over another string. */
-static uint32_t hash_more(uint32_t hash, const char *text)
-{
-    for (; *text; text++)
-        hash = (hash ^ (unsigned char)*text) * 16777619u;
-    return hash;
-}
-
 static bool has_target(const struct operation *operation, const char *target)
 {
     const char *name = skip_prefix(target, operation->api->target);
@@ -107,7 +100,7 @@ void operation_targets_init(struct operation_targets *targets)
 
         if (!operation->api->target)
             continue;
-        at = hash_more(hash_more(0, operation->api->target), operation_action(operation));
+        at = fnv32_text(fnv32_text(0, operation->api->target), operation_action(operation));
         while (targets->slots[at % OPERATION_SLOTS])
             at++;
         targets->slots[at % OPERATION_SLOTS] = operation;
@@ -121,7 +114,7 @@ const struct operation *operation_of_target(const struct operation_targets *targ
     uint32_t at;
 
     target = without_namespace(target);
-    at = hash_more(0, target);
+    at = fnv32_text(0, target);
     while ((found = targets->slots[at % OPERATION_SLOTS]) && !has_target(found, target))
         at++;
     return found && (operators || !found->api->operators) ? found : NULL;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "server/base/err.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the packed format is little-endian");
@@ -23,10 +24,8 @@ void log_batch_fini(struct log_batch *lines)
 
 static uint64_t hash_of(const char *name)
 {
-    uint64_t hash = 14695981039346656037u; /* FNV-1a */
+    uint64_t hash = text_hash(name);
 
-    for (; *name; name++)
-        hash = (hash ^ (uint8_t)*name) * 1099511628211u;
     return hash ^ hash >> 29;
 }
 

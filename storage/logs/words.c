@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "server/base/fnv.h"
 #include "server/base/text.h"
 
 enum {
@@ -71,11 +72,8 @@ const uint8_t *substring_find(struct bytes text, struct bytes needle)
 
 static uint64_t hash_of(struct bytes word, uint64_t seed)
 {
-    const uint8_t *at = word.base;
-    uint64_t hash = 14695981039346656037u ^ seed; /* FNV-1a, mixed. */
+    uint64_t hash = fnv_bytes(FNV_BASIS ^ seed, word);
 
-    for (size_t i = 0; i < word.len; i++)
-        hash = (hash ^ at[i]) * 1099511628211u;
     hash = (hash ^ hash >> 32) * 0x9e3779b97f4a7c15u;
     return hash ^ hash >> 29;
 }

@@ -11,6 +11,7 @@
 #include "server/base/bytes.h"
 #include "server/base/crc32c.h"
 #include "server/base/err.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "storage/env/seal.h"
 #include "storage/files/directory.h"
@@ -47,7 +48,7 @@ int durable_start(const char *dir, size_t map_bytes, struct env **out)
 static void mix(uint64_t *digest, uint64_t word)
 {
     for (int i = 0; i < 64; i += 8)
-        *digest = (*digest ^ ((word >> i) & 0xff)) * UINT64_C(0x100000001b3);
+        *digest = fnv_byte(*digest, (uint8_t)(word >> i));
 }
 
 static int mix_entry(void *context, uint64_t index, const struct log_entry *entry)
@@ -99,7 +100,7 @@ static int inspect_meta(struct txn *log, struct txn *txn, struct durable_state *
 
 int durable_inspect(struct txn *log, struct txn *tables, struct durable_state *out, char **out_text)
 {
-    struct durable_state state = {.digest = UINT64_C(0xcbf29ce484222325)};
+    struct durable_state state = {.digest = FNV_BASIS};
     uint64_t hash;
     int r = inspect_log(log, &state);
 

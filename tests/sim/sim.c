@@ -3,12 +3,13 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 
 void sim_init(struct sim *sim, uint64_t seed, FILE *trace)
 {
-    *sim = (struct sim){.seed = seed, .trace = trace, .hash = 0xcbf29ce484222325};
+    *sim = (struct sim){.seed = seed, .trace = trace, .hash = FNV_BASIS};
 }
 
 void sim_fini(struct sim *sim)
@@ -141,8 +142,7 @@ void sim_mix(struct sim *sim, uint64_t value)
 
 void sim_mix_text(struct sim *sim, const char *text)
 {
-    for (; *text; text++)
-        sim->hash = (sim->hash ^ (uint8_t)*text) * 0x100000001b3;
+    sim->hash = fnv_text(sim->hash, text);
     sim_mix(sim, 0);
 }
 

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "server/api/state/tables.h"
+#include "server/base/fnv.h"
 #include "server/base/list.h"
 #include "server/base/mem.h"
 #include "server/consensus/raft/raft_node.h"
@@ -148,9 +149,7 @@ static inline void apply_committed(struct server *server)
         struct sums sums = sums_get(server->txn);
 
         buffer_append(&server->applied, entry.data.base, entry.data.len);
-        sums.hash = (sums.hash ^ index ^ entry.term << 32) * 0x100000001b3;
-        for (size_t i = 0; i < entry.data.len; i++)
-            sums.hash = (sums.hash ^ ((const uint8_t *)entry.data.base)[i]) * 0x100000001b3;
+        sums.hash = fnv_bytes(fnv_byte(sums.hash ^ index ^ entry.term << 32, 0), entry.data);
         sums.count++;
         if (on_apply)
             on_apply(server, index, &sums);

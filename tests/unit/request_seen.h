@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "server/base/fnv.h"
 
 enum { SEEN_SLOTS = 4096, SEEN_BYTES = 72 };
 
@@ -17,10 +18,8 @@ struct seen {
 
 static inline char *seen_slot(struct seen *seen, const char *member)
 {
-    uint32_t hash = 2166136261u;
+    uint32_t hash = fnv32_text(FNV32_BASIS, member);
 
-    for (const char *c = member; *c; c++)
-        hash = (hash ^ (uint8_t)*c) * 16777619u;
     while (seen->members[hash % SEEN_SLOTS][0] &&
            strcmp(seen->members[hash % SEEN_SLOTS], member) != 0)
         hash++;

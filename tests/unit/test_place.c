@@ -5,7 +5,7 @@
 
 #include "scheduler/placement/place.h"
 #include "scheduler/view/expression.h"
-#include "scheduler/view/textmap.h"
+#include "server/base/fnv.h"
 #include "tests/unit/cases.h"
 
 enum { WORKERS = 4, CLUSTER = 1, SERVICE = 9 };

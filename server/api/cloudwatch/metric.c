@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/fnv.h"
+
 /* ---- order */
 
 static int compare_dimensions(const Cloudwatch__Dimension *a, const Cloudwatch__Dimension *b)
@@ -23,18 +25,15 @@ int metric_compare(const Cloudwatch__Metric *a, const Cloudwatch__Metric *b)
     return r != 0 ? r : (a->n_dimensions > b->n_dimensions) - (a->n_dimensions < b->n_dimensions);
 }
 
-/* FNV-1a over a string, including its terminating NUL. */
+/* Hash a string, including its terminating NUL. */
 static uint64_t hash_string(uint64_t hash, const char *text)
 {
-    do
-        hash = (hash ^ (uint8_t)*text) * 1099511628211u;
-    while (*text++);
-    return hash;
+    return fnv_byte(fnv_text(hash, text), '\0');
 }
 
 uint64_t metric_hash(const Cloudwatch__Metric *metric)
 {
-    uint64_t hash = hash_string(14695981039346656037u, metric->namespace_);
+    uint64_t hash = hash_string(FNV_BASIS, metric->namespace_);
 
     hash = hash_string(hash, metric->metric_name);
     for (size_t i = 0; i < metric->n_dimensions; i++) {

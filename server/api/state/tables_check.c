@@ -19,6 +19,7 @@
 #include "server/api/state/tables_write.h"
 #include "server/api/state/timers.h"
 #include "server/base/err.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/model/task/provider.h"
 
@@ -260,11 +261,7 @@ uint64_t check_port_hash(const State__Port *port)
 
 uint64_t check_quantity_hash(const State__Quantity *quantity)
 {
-    uint64_t word = UINT64_C(0xcbf29ce484222325);
-
-    for (const char *at = quantity->name; *at; at++)
-        word = (word ^ (unsigned char)*at) * UINT64_C(0x100000001b3);
-    return word * quantity->count;
+    return text_hash(quantity->name) * quantity->count;
 }
 
 /* ---- comparing computed totals with stored values */

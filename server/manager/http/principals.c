@@ -1,10 +1,10 @@
 #include "server/manager/http/principals.h"
 
-#include <ctype.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 
@@ -36,11 +36,7 @@ void principals_free(struct principals *principals)
 static struct principal **slot_of(struct principals *principals, State__IdentityKind kind,
                                   const char *name)
 {
-    uint32_t hash = 2166136261u ^ (uint32_t)kind;
-
-    for (; *name; name++)
-        hash = (hash ^ (uint32_t)tolower((unsigned char)*name)) * 16777619u;
-    return &principals->slots[hash % SLOTS];
+    return &principals->slots[fnv_text_nocase(FNV_BASIS ^ (uint64_t)kind, name) % SLOTS];
 }
 
 static bool is_named(const struct principal *principal, State__IdentityKind kind, const char *name)

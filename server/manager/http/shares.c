@@ -8,8 +8,8 @@
  */
 #include <sys/param.h>
 
-#include "scheduler/view/textmap.h"
 #include "server/api/operator/api.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/consensus/core/calls.h"
 #include "server/manager/core_loop.h"

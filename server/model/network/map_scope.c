@@ -3,22 +3,14 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/base/sorted.h"
 #include "server/model/task/task_network.h"
 
-#define FNV_BASIS UINT64_C(0xcbf29ce484222325)
-
-static uint64_t fnv1a(uint64_t hash, const char *text)
-{
-    for (; *text; text++)
-        hash = (hash ^ (uint8_t)*text) * 0x100000001b3;
-    return hash;
-}
-
 uint64_t map_key(const char *id)
 {
-    return fnv1a(FNV_BASIS, id);
+    return text_hash(id);
 }
 
 /* ---- attachments */
@@ -45,10 +37,10 @@ uint64_t attachment_key(const Network__Attachment *attachment, size_t index)
 uint64_t attachment_digest(const Network__Attachment *attachment)
 {
     const char flags[] = {attachment->public_address ? 'p' : '-', attachment->ipv6 ? '6' : '-', 0};
-    uint64_t digest = fnv1a(map_key(flags), attachment->subnet_id);
+    uint64_t digest = fnv_text(map_key(flags), attachment->subnet_id);
 
     for (size_t i = 0; i < attachment->n_group_ids; i++)
-        digest = fnv1a(digest, attachment->group_ids[i]);
+        digest = fnv_text(digest, attachment->group_ids[i]);
     return digest;
 }
 

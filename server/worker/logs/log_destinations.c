@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/system/clock.h"
 
@@ -72,12 +73,8 @@ static struct log_destination *destination_of(struct log_destinations *destinati
 /* Spread workers across managers: each worker ranks them in a different order. */
 static uint32_t rank_of(const struct log_destinations *destinations, const char *address)
 {
-    uint32_t hash = 2166136261u; /* FNV-1a, with a final mix. */
+    uint32_t hash = fnv32_text(fnv32_text(FNV32_BASIS, destinations->identity->worker_id), address);
 
-    for (const char *at = destinations->identity->worker_id; *at; at++)
-        hash = (hash ^ (uint8_t)*at) * 16777619u;
-    for (; *address; address++)
-        hash = (hash ^ (uint8_t)*address) * 16777619u;
     hash = (hash ^ hash >> 16) * 0x85ebca6bu;
     hash = (hash ^ hash >> 13) * 0xc2b2ae35u;
     return hash ^ hash >> 16;

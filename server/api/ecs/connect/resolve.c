@@ -1,23 +1,19 @@
 /* Resolves a serviceConnectConfiguration: fills in ECS's defaults, and finds the named ports. */
-#include <ctype.h>
 #include <string.h>
 
 #include "server/api/ecs/connect/connect.h"
 #include "server/api/render.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/model/task/service_connect.h"
 
 enum { HTTP_IDLE_S = 300, TCP_IDLE_S = 3600, REQUEST_S = 15 }; /* ECS's defaults. */
 
-/* FNV-1a hash. An endpoint that is removed and recreated gets the same number, so clients that knew
- * the old one find the new one. */
+/* An endpoint that is removed and recreated gets the same number, so clients that knew the old one
+ * find the new one. */
 static uint64_t registry_seq_of(uint64_t namespace_seq, const char *discovery_name)
 {
-    uint64_t seq = namespace_seq;
-
-    for (const char *at = discovery_name; *at; at++)
-        seq = (seq ^ (uint8_t)tolower((unsigned char)*at)) * UINT64_C(0x100000001b3);
-    return seq;
+    return fnv_text_nocase(namespace_seq, discovery_name);
 }
 
 bool connect_same_alias(const State__Endpoint *one, const State__Endpoint *other)

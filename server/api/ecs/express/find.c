@@ -5,20 +5,13 @@
 #include "server/api/application_autoscaling/names.h"
 #include "server/api/application_autoscaling/tables.h"
 #include "server/api/ecs/express/express.h"
+#include "server/base/fnv.h"
 #include "server/model/arn/arn.h"
 
 /* With a hyphen and 16 digits, this adds up to BALANCING_NAME_CHARS. */
 enum { READABLE_CHARS = 15 };
 
 /* ---- the name */
-
-/* FNV-1a. The names are not secret, so the hash only has to tell them apart. */
-static uint64_t hash_text(uint64_t hash, const char *text)
-{
-    for (; *text; text++)
-        hash = (hash ^ (unsigned char)*text) * UINT64_C(0x100000001b3);
-    return hash;
-}
 
 /* Take the start of the service's name, adjusted to be valid in a load balancer name. */
 static void readable_part(const char *service, char out[READABLE_CHARS + 1])
@@ -34,10 +27,9 @@ static void readable_part(const char *service, char out[READABLE_CHARS + 1])
 
 void express_name(const char *cluster, const char *service, char out[BALANCING_NAME_CHARS + 1])
 {
-    uint64_t hash = hash_text(UINT64_C(0xcbf29ce484222325), cluster);
+    uint64_t hash = fnv_text(fnv_text(text_hash(cluster), "/"), service);
     char readable[READABLE_CHARS + 1];
 
-    hash = hash_text(hash_text(hash, "/"), service);
     readable_part(service, readable);
     snprintf(out, BALANCING_NAME_CHARS + 1, "%s-%016llx", readable, (unsigned long long)hash);
 }

@@ -8,10 +8,10 @@
 
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
-#include "scheduler/view/textmap.h"
 #include "server/api/cloudwatch/put.h"
 #include "server/api/logs/metric_filter.h"
 #include "server/base/err.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/manager/core_loop.h"

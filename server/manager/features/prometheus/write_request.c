@@ -8,6 +8,7 @@
 #include "proto/prometheus.pb-c.h"
 #include "server/api/cloudwatch/metric.h"
 #include "server/api/cloudwatch/statistic.h"
+#include "server/base/fnv.h"
 #include "server/base/mem.h"
 #include "server/manager/features/metrics/metrics.h"
 

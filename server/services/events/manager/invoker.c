@@ -5,7 +5,7 @@
 #include "proto/codec/message.h"
 #include "proto/limits/consensus.h"
 #include "scheduler/view/seqmap.h"
-#include "scheduler/view/textmap.h"
+#include "server/base/fnv.h"
 
 enum {
     SECOND_MS = 1000,
