@@ -72,11 +72,11 @@ def test_the_program_names_its_commit_and_has_release_notes():
 
 
 def test_the_build_touches_its_one_file_only_when_the_version_has_moved(tree, tmp_path):
-    shutil.copytree(harness.ROOT / "cmake", tree / "cmake")
+    shutil.copytree(harness.ROOT / "deploy" / "cmake", tree / "deploy" / "cmake")
     made = tmp_path / "version.c"
 
     def build():
-        output("cmake", f"-DOUTPUT={made}", "-P", tree / "cmake" / "version.cmake")
+        output("cmake", f"-DOUTPUT={made}", "-P", tree / "deploy" / "cmake" / "version.cmake")
     commit(tree, NOON)
     build()
     os.utime(made, (0, 0))
