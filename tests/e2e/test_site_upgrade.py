@@ -55,7 +55,7 @@ class Site(site_database.Site):
         return json.loads(guide.shell(machine, "cais managers list --json", check=False).stdout or '{"managers": []}')
 
     def restart(self, machine, role):
-        """Steps 1, 2 and 4 of operating.md#upgrades."""
+        """Steps 1, 2 and 4 of upgrades.md#from-the-previous-release."""
         def is_led_by_another():
             leader = self.managers(machine).get("leader")
             if leader == machine.name:

@@ -65,10 +65,10 @@ def test_a_plain_copy_has_the_time_of_its_newest_file(tree):
     assert version(tree) == "0.2.0~20261226120100"
 
 
-def test_the_program_names_its_commit_and_has_release_notes():
+def test_the_program_names_its_commit_and_the_changelog_begins_with_its_version():
     release = re.fullmatch(r"(\d+\.\d+\.\d+)(~\d{14}.*)?", harness.version())
-    assert bool(release[2]) == ("\n## Unreleased\n" in (harness.ROOT / "CHANGELOG.md").read_text())
-    assert f"\n## {release[1]}\n" in (harness.ROOT / "docs" / "release-notes.md").read_text()
+    headings = re.findall(r"^##+ (.*)", (harness.ROOT / "CHANGELOG.md").read_text(), re.M)
+    assert headings[:3] == ["Unreleased" if release[2] else release[1], "Security fixes", "Upgrade steps"]
 
 
 def test_the_build_touches_its_one_file_only_when_the_version_has_moved(tree, tmp_path):

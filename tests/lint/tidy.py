@@ -102,6 +102,10 @@ RELEASED_IN_MESSAGE = re.compile(r"\w*[._=]\w+|\w+=|--[\w-]+|off or anew|you wis
 KEPT_IN_TESTS = re.compile(r'"(?:enciphered|verb)"|--decipher|CAIS_PATIENCE|load \w+ anew')
 # These list the retired words, or quote a licence.
 WORDS_UNCHECKED = ("docs/dev/style.md", "tests/lint/tidy.py", "tests/lint/test_lint.py", "deploy/debian/copyright")
+USER_PAGE = re.compile(r"(README|SECURITY|docs/(guides|reference|samples)/.*)\.md")
+# "0.3.0", but no address; "version 0.3"; "level 4", also as a link; "the cluster's level".
+VERSION_OR_LEVEL = re.compile(r"(?<![\w.])0\.[1-9]\.\d(?!\.?\d)|\b(?:version|release|Cais)s?\s+0\.[1-9](?!\.?\d)"
+                              r"|\blevels?(?:\]\([^)]*\))?\s+\d|\bcluster(?:'s)?\s+\W?level\b", re.I)
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 C_ASSERTION = re.compile(r"\b(ck_assert\w*|ck_abort\w*|must)\b")
 TEXT = {".c", ".h", ".py", ".md", ".proto", ".txt", ".cmake", ".json", ".yml", ".lab", ".sim", ".js", ".mjs", ".ts", ".css", ".html", ""}
@@ -267,6 +271,14 @@ def long_prose(path, text):
             yield number, "a line of more than 100 columns"
 
 
+def versions_in_pages(path, text):
+    """The pages for users describe one version. commands.md has the help of --max-level."""
+    if not USER_PAGE.fullmatch(path) or path in ("docs/guides/upgrades.md", "docs/reference/commands.md"):
+        return
+    for found in VERSION_OR_LEVEL.finditer(text):
+        yield line_of(text, found.start()), "versions and levels of Cais belong in CHANGELOG.md or docs/guides/upgrades.md"
+
+
 def decisions_listed(texts):
     """The list of decisions has each record."""
     listed = texts.get("docs/dev/decisions/README.md", "")
@@ -413,7 +425,7 @@ def too_long(path, text):
 
 
 C_RULES = (banned_calls, bare_reads, foreign_state, header_shape, c_tabs, is_built)
-RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose, retired_words, vague_test_names)
+RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose, versions_in_pages, retired_words, vague_test_names)
 
 
 def texts_under(root):
