@@ -7,6 +7,7 @@
 #include "server/api/ecs/instance/flapping.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/targets.h"
+#include "server/model/task/cluster_policies.h"
 
 /* ---- target groups */
 
@@ -119,7 +120,7 @@ static int add_targets(struct reading *reading, const State__TargetGroup *record
 }
 
 static int add_group(struct txn *txn, struct target_cache *cache, const State__Worker *node,
-                     uint32_t aws_speed, const char *arn, Balancer__Configuration *out)
+                     const State__Settings *settings, const char *arn, Balancer__Configuration *out)
 {
     scope(target_group_record_free) State__TargetGroup *record = NULL;
     struct reading reading = {.txn = txn, .cache = cache, .node = node};
@@ -130,8 +131,9 @@ static int add_group(struct txn *txn, struct target_cache *cache, const State__W
     reading.group = mem_new(Balancer__TargetGroup);
     balancer__target_group__init(reading.group);
     reading.group->seq = record->seq;
-    reading.group->aws_speed = aws_speed;
-    reading.ignores_losses = aws_speed && !group_is_checked_by_task(record);
+    reading.group->aws_speed = settings->aws_speed;
+    reading.ignores_losses =
+        !cluster_policies_of(settings).drops_lost_targets && !group_is_checked_by_task(record);
     reading.group->arn = mem_string(arn);
     reading.group->protocol = mem_string(record->spec->protocol ? record->spec->protocol : "HTTP");
     reading.group->protocol_version =
@@ -149,11 +151,12 @@ static int add_group(struct txn *txn, struct target_cache *cache, const State__W
 int configuration_add_groups(struct txn *txn, struct target_cache *cache, const State__Worker *node,
                              const struct arns *arns, Balancer__Configuration *out)
 {
+    static const State__Settings none = STATE__SETTINGS__INIT;
     scope(settings_record_free) State__Settings *settings = NULL;
     int r = table_settings(txn, &settings);
 
     for (size_t i = 0; i < arns->count && r >= 0; i++)
-        r = add_group(txn, cache, node, settings ? settings->aws_speed : 0, arns->items[i], out);
+        r = add_group(txn, cache, node, settings ? settings : &none, arns->items[i], out);
     return r < 0 ? err_up(r) : 0;
 }
 

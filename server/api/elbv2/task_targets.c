@@ -13,6 +13,7 @@
 #include "server/api/elbv2/words.h"
 #include "server/api/kit/peek.h"
 #include "server/api/operator/tables.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/model/task/target_health.h"
 
 /* ---- service events */
@@ -212,8 +213,8 @@ static int drop_targets(struct apply *a, State__TaskStatus *after)
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r == 0 && !(settings->aws_speed && after->absent &&
-                    targets_health(after) == STATE__HEALTH_STATE__HEALTH_HEALTHY))
+    if (r == 0 && (cluster_policies_of(settings).drops_lost_targets || !after->absent ||
+                   targets_health(after) != STATE__HEALTH_STATE__HEALTH_HEALTHY))
         after->n_targets = 0;
     return err_up(r);
 }

@@ -24,6 +24,7 @@
 #include "server/manager/dispatch/environment_files.h"
 #include "server/manager/dispatch/secrets.h"
 #include "server/model/arn/arn.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/model/task/docker_labels.h"
 #include "server/model/task/image_volumes.h"
 #include "server/model/task/listen_variables.h"
@@ -555,7 +556,9 @@ static int add_start_terms(struct assembly *all, const State__Task *task,
     if (at == all->response->n_definitions)
         return 0;
     spec = all->response->definitions[at]->spec;
-    r = all->settings->aws_speed ? table_worker(turn->txn, task->worker_seq, &worker) : 0;
+    r = cluster_policies_of(all->settings).starts_like_aws
+            ? table_worker(turn->txn, task->worker_seq, &worker)
+            : 0;
     if (worker)
         r = aws_start_add(all->dispatch, all->settings, worker, spec, assignment);
     if (r >= 0)

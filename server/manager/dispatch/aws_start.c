@@ -12,7 +12,7 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/model/logs/firelens.h"
-#include "server/model/task/aws_times.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/model/task/provider.h"
 #include "server/model/task/secret.h"
 
@@ -134,7 +134,7 @@ int aws_start_add(struct dispatch *dispatch, const State__Settings *settings,
     start.out->speed = settings->aws_speed;
     if (!provider_is_fargate(worker->capacity_provider))
         return 0;
-    start.out->after_ms = aws_scaled_ms(settings->aws_speed, AWS_FARGATE_START_MS);
+    start.out->after_ms = cluster_policies_of(settings).fargate_start_ms;
     if (!assignment->attachment || !definition)
         return 0;
     r = inventory_read(&inventory, dispatch->turn->txn, settings);

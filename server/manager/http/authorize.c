@@ -13,6 +13,7 @@
 #include "server/manager/http/principals.h"
 #include "server/manager/http/request_keys.h"
 #include "server/manager/http/task_routes.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/policy/managed.h"
 #include "server/system/log.h"
 
@@ -351,7 +352,8 @@ static int authorize_in_txn(struct authorization *authorization, struct txn *txn
         authorization->problem = refuse_deleted(authorization);
     else if (principal && principal->unparsed)
         authorization->problem = refuse_unparsable(principal);
-    else if (r == 0 && settings->aws_speed && authorization->exchange->from_task)
+    else if (r == 0 && cluster_policies_of(settings).checks_api_routes &&
+             authorization->exchange->from_task)
         r = task_routes_check(txn, settings, authorization->caller->session,
                               authorization->exchange->operation->api->service,
                               &authorization->problem);

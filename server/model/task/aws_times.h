@@ -3,7 +3,8 @@
  * source of each figure.
  *
  * Such a lab has a *speed*: these times pass that many times as fast. It is fixed when the cluster
- * is created (state.Settings.aws_speed), and is 0 in every other cluster.
+ * is created (state.Settings.aws_speed), and is 0 in every other cluster. Code outside the lab
+ * reads what cluster_policies.h derives from it.
  */
 #pragma once
 
@@ -26,10 +27,4 @@ enum {
 static inline uint32_t aws_scaled_ms(uint32_t speed, uint32_t ms)
 {
     return speed > 1 ? ms / speed : ms;
-}
-
-/* The same for a time of health checks, which keeps at least a second: the machine is no faster. */
-static inline uint32_t aws_scaled_check_ms(uint32_t speed, uint32_t ms)
-{
-    return speed > 1 && aws_scaled_ms(speed, ms) < 1000 ? 1000 : aws_scaled_ms(speed, ms);
 }

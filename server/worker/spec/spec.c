@@ -354,7 +354,8 @@ static char *set_container(const struct spec_source *spec_source, Supervise__Con
         return problem;
     spec_health(out, definition);
     if (spec_source->assignment->aws_start && out->health_check)
-        spec_speed_up(out->health_check, spec_source->assignment->aws_start->speed);
+        spec_speed_up(out->health_check,
+                      cluster_policies_at(spec_source->assignment->aws_start->speed));
     out->definition = merge(definition, override);
     if (spec_source->assignment->is_sole && !definition->hostname)
         out->definition->hostname = sole_hostname(definition);

@@ -8,7 +8,6 @@
 #include "server/model/logs/firelens.h"
 #include "server/model/logs/log_events.h"
 #include "server/model/logs/log_options.h"
-#include "server/model/task/aws_times.h"
 #include "server/model/task/exit_codes.h"
 #include "server/model/task/health_command.h"
 #include "server/model/task/task_definition.h"
@@ -44,10 +43,10 @@ static void set_health_check(Supervise__Container *out, const Ecs__ContainerDefi
     out->health_check = check;
 }
 
-void spec_speed_up(Supervise__HealthCheck *check, uint32_t aws_speed)
+void spec_speed_up(Supervise__HealthCheck *check, struct cluster_policies policies)
 {
     const uint32_t interval_ms =
-        MIN(check->interval_ms, aws_scaled_check_ms(aws_speed, check->interval_ms));
+        MIN(check->interval_ms, cluster_check_ms(&policies, check->interval_ms));
 
     check->start_period_ms += check->retries * (check->interval_ms - interval_ms);
     check->interval_ms = interval_ms;

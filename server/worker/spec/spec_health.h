@@ -5,6 +5,7 @@
 #pragma once
 
 #include "proto/supervise.pb-c.h"
+#include "server/model/task/cluster_policies.h"
 
 /* The definition must have been validated. */
 void spec_health(Supervise__Container *out, const Ecs__ContainerDefinition *definition);
@@ -14,6 +15,6 @@ void spec_health(Supervise__Container *out, const Ecs__ContainerDefinition *defi
 Supervise__Log *spec_log(const Ecs__LogConfiguration *requested,
                          const Ecs__LogConfiguration *routed);
 
-/* Shorten the interval for a lab that imitates AWS at this speed. The program is no faster, so its
+/* Shorten the interval by the policies' check_speedup. The program is no faster, so its
  * timeout stays, and it has as long as before to pass its first check. */
-void spec_speed_up(Supervise__HealthCheck *check, uint32_t aws_speed);
+void spec_speed_up(Supervise__HealthCheck *check, struct cluster_policies policies);

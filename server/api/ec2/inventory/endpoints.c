@@ -1,6 +1,7 @@
 #include "server/api/ec2/inventory/endpoints.h"
 
 #include "server/base/text.h"
+#include "server/model/task/cluster_policies.h"
 
 /* clang-format off */
 /* Cais's APIs, and those whose work is done over a worker's own connection. */
@@ -19,7 +20,7 @@ const char *const *endpoint_services(const struct inventory *inventory)
         OWN_SERVICES, "bedrock-runtime", "dynamodb", "elasticache", "email-smtp", "execute-api",
         "kinesis-firehose", "kinesis-streams", "lambda", "states", "xray", NULL};
 
-    return inventory->settings->aws_speed ? like_aws : own;
+    return cluster_policies_of(inventory->settings).offers_foreign_endpoints ? like_aws : own;
 }
 /* clang-format on */
 

@@ -12,6 +12,7 @@
 #include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/base/mem.h"
+#include "server/model/task/cluster_policies.h"
 
 enum {
     FAILURES_TO_AVOID = 3, /* Number of failures after which a worker is avoided. */
@@ -109,7 +110,7 @@ int deployment_avoid(struct apply *a, const State__Task *task)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (daemon_requested(service->service->spec)) /* A daemon's tasks cannot run elsewhere. */
         return 0;
-    if (settings->aws_speed) /* ECS avoids no machine. */
+    if (!cluster_policies_of(settings).avoids_workers)
         return 0;
     worker = move_to_newest(deployment->deployment, task->worker_seq);
     add_failure(worker, a->now_ms);

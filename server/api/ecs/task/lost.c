@@ -7,6 +7,7 @@
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/task/tied.h"
 #include "server/api/state/tables.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/model/task/service_tags.h"
 
 /* ---- lists of seqs, in buffers */
@@ -258,7 +259,7 @@ int lost_task_return(struct apply *a, const struct task_pair *pair, State__TaskS
 
     if (r == 0)
         r = load_service(a, pair->task->service_seq, &service);
-    if (r == 0 && !settings->aws_speed)
+    if (r == 0 && cluster_policies_of(settings).revives_tasks)
         r = has_room(a, service->service, &goes_on);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
@@ -278,7 +279,7 @@ int lost_task_return(struct apply *a, const struct task_pair *pair, State__TaskS
         apply_text(a, "(service %s) (task %s) is back with its worker, %s.", service->service->name,
                    pair->task->id,
                    goes_on ? "and keeps running"
-                   : settings->aws_speed
+                   : !cluster_policies_of(settings).revives_tasks
                        ? "but is stopped, as on AWS"
                        : "but is stopped because maximumPercent allows no further task")));
 }

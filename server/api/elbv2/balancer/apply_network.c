@@ -7,6 +7,7 @@
 #include "server/api/elbv2/apply.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/base/text.h"
+#include "server/model/task/cluster_policies.h"
 
 #define refuse_configuration(a, ...)                                                               \
     apply_refuse((a), COMMAND__ERROR_CODE__ERROR_INVALID_CONFIGURATION, __VA_ARGS__)
@@ -80,7 +81,7 @@ static int check_like_aws(struct apply *a, const State__LoadBalancer *record,
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || !settings->aws_speed)
+    if (r < 0 || !cluster_policies_of(settings).refuses_like_aws)
         return err_up(r);
     if (spec->n_subnets == 1 && strcmp(spec->type, BALANCER_APPLICATION) == 0)
         return apply_refuse(

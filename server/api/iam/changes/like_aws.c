@@ -5,6 +5,7 @@
 #include "server/api/iam/changes/apply.h"
 #include "server/api/iam/names.h"
 #include "server/base/text.h"
+#include "server/model/task/cluster_policies.h"
 
 #define refuse(a, ...) apply_refuse(a, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, __VA_ARGS__)
 
@@ -62,7 +63,7 @@ int documents_check_like_aws(struct apply *a, const void *request)
     const State__Settings *settings;
     int r = document ? apply_settings(a, &settings) : 0;
 
-    if (r < 0 || !document || !settings->aws_speed)
+    if (r < 0 || !document || !cluster_policies_of(settings).refuses_like_aws)
         return err_up(r);
     policy = json_loads(document, 0, NULL);
     if (is_managed_policy(request) &&

@@ -7,6 +7,7 @@
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/model/task/aws_times.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/services/rds/api/member_lines.h"
 #include "server/services/rds/api/replicas.h"
 #include "server/system/log.h"
@@ -50,8 +51,8 @@ static int must_wait(struct txn *txn, const Database__Instance *instance,
         return 0;
     last = replicas->tasks[election->primary].status;
     r = table_settings(txn, &settings);
-    *out = settings && settings->aws_speed && !(last && last->silent) &&
-           now_ms - election->since_ms < aws_scaled_ms(settings->aws_speed, AWS_FAILOVER_MS);
+    *out = settings && !(last && last->silent) &&
+           now_ms - election->since_ms < cluster_policies_of(settings).failover_ms;
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -6,7 +6,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/volumes/sites.h"
-#include "server/model/task/aws_times.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/model/task/service_tags.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/manager/plan.h"
@@ -259,17 +259,17 @@ static void add_tag(json_t *tags, const char *key, bool is_on)
 }
 
 /* On a shared file system, a failover waits for the lease. */
-static json_t *aws_lease_tag(uint32_t aws_speed)
+static json_t *aws_lease_tag(uint32_t failover_ms)
 {
     enum { MIN_S = 5 }; /* A shorter one might not outlast the election of a leader. */
 
-    return json_pack(
-        "{ss so}", "key", "cais:lease", "value",
-        json_sprintf("%u", MAX(aws_scaled_ms(aws_speed, AWS_FAILOVER_MS) / 1000, MIN_S)));
+    return json_pack("{ss so}", "key", "cais:lease", "value",
+                     json_sprintf("%u", MAX(failover_ms / 1000, MIN_S)));
 }
 
 static int create_service(struct subject *s, const char *constraint)
 {
+    const uint32_t failover_ms = cluster_policies_of(s->plan->settings).failover_ms;
     scope(text_free) char *registry =
         discovery_arn(s->plan->settings, DISCOVERY_SERVICE, s->registry->seq);
     json_t *request = service_of(s, "serviceName", constraint);
@@ -277,8 +277,8 @@ static int create_service(struct subject *s, const char *constraint)
                              is_held(s->instance) ? "hold" : "any");
 
     add_tag(tags, "cais:exclusive", *s->instance->file_system);
-    if (*s->instance->file_system && s->plan->settings->aws_speed)
-        json_array_append_new(tags, aws_lease_tag(s->plan->settings->aws_speed));
+    if (*s->instance->file_system && failover_ms)
+        json_array_append_new(tags, aws_lease_tag(failover_ms));
     add_tag(tags, "cais:members", db_is_replicated(s->instance));
     add_tag(tags, "cais:virtual-address", db_has_members(s->instance));
     json_object_set_new(request, "tags", tags);

@@ -1,7 +1,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "server/model/task/aws_times.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
 #include "server/worker/balancer/haproxy/proxy_actions.h"
 #include "server/worker/balancer/haproxy/proxy_cut.h"
@@ -227,7 +227,7 @@ static void append_failures(struct buffer *out, uint64_t group)
  * the same status for a refusal, so only the time tells the two apart. */
 static void append_single_attempt(struct buffer *out, const Balancer__TargetGroup *group)
 {
-    const uint32_t timeout_ms = aws_scaled_ms(group->aws_speed, AWS_CONNECT_TIMEOUT_MS);
+    const uint32_t timeout_ms = cluster_policies_of(group).target_connect_timeout_ms;
 
     buffer_append_format(out, "    timeout connect %ums\n    retries 0\n", timeout_ms);
     if (!protocol_is_opaque(group->protocol))
@@ -299,6 +299,7 @@ void proxy_group_append(struct buffer *out, const struct proxy_file *file,
 {
     const Balancer__Listener *listener = listener_of(file, group);
     bool is_opaque = protocol_is_opaque(group->protocol);
+    const bool retries_targets = cluster_policies_of(group).retries_targets;
     const struct fallback fallback = {
         .group = group->seq,
         .is_opaque = is_opaque,
@@ -314,14 +315,14 @@ void proxy_group_append(struct buffer *out, const struct proxy_file *file,
     buffer_append_format(out, "\nbackend g%" PRIu64 "\n    mode %s\n    timeout server %us\n",
                          group->seq, is_opaque ? "tcp" : "http",
                          idle_timeout_of(listener, is_opaque));
-    if (group->aws_speed)
-        append_single_attempt(out, group);
-    else
+    if (retries_targets)
         fallback_append_use(out, &fallback);
+    else
+        append_single_attempt(out, group);
     append_choice(out, file, group);
     if (!is_opaque) {
         proxy_log_append_backend(out, listener);
-        if (!group->aws_speed)
+        if (retries_targets)
             fallback_append_response_rules(out);
         append_failures(out, group->seq);
         append_retries(out, group->arn);

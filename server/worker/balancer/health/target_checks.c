@@ -7,7 +7,7 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/number.h"
-#include "server/model/task/aws_times.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/haproxy/proxy_settings.h"
@@ -27,7 +27,7 @@ struct target_checks {
     uint32_t port, check_port;
     bool is_grpc, sends_proxy;
     uint64_t timeout_ms;
-    uint32_t aws_speed;
+    struct cluster_policies policies;
     uint64_t started_ms; /* Of the last check. */
     char *text;
     void (*changed)(void *context);
@@ -92,7 +92,7 @@ void target_checks_use(struct target_checks *checks, const Balancer__TargetGroup
         group->health_check ? group->health_check : &defaults;
 
     checks->is_disabled = check->has_health_check_enabled && !check->health_check_enabled;
-    checks->aws_speed = group->aws_speed;
+    checks->policies = cluster_policies_of(group);
     checks->timeout_ms = COUNT(check, health_check_timeout_seconds, TIMEOUT_S) * SECOND_MS;
     checks->rules = (struct verdict_rules){
         .interval_ms = COUNT(check, health_check_interval_seconds, INTERVAL_S) * SECOND_MS,
@@ -113,9 +113,10 @@ static uint64_t pause_ms(struct target_checks *checks)
     const uint64_t usual_ms = verdict_pause_ms(&checks->verdict, &checks->rules);
     uint64_t interval_ms;
 
-    if (!checks->aws_speed || checks->verdict.health == STATE__HEALTH_STATE__HEALTH_UNKNOWN)
+    if (!checks->policies.checks_at_fixed_rate ||
+        checks->verdict.health == STATE__HEALTH_STATE__HEALTH_UNKNOWN)
         return usual_ms;
-    interval_ms = aws_scaled_check_ms(checks->aws_speed, (uint32_t)usual_ms);
+    interval_ms = cluster_check_ms(&checks->policies, (uint32_t)usual_ms);
     return interval_ms - MIN(interval_ms, clock_steady_ms() - checks->started_ms);
 }
 
@@ -146,8 +147,8 @@ static void check(uv_timer_t *timer)
         .source = checks->source,
         .timeout_ms = checks->timeout_ms,
         .connect_timeout_ms =
-            checks->aws_speed > 1
-                ? aws_scaled_check_ms(checks->aws_speed, (uint32_t)checks->timeout_ms)
+            checks->policies.check_speedup > 1
+                ? cluster_check_ms(&checks->policies, (uint32_t)checks->timeout_ms)
                 : 0,
         .done = on_check_done,
         .context = checks,

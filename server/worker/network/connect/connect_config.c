@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "server/base/mem.h"
-#include "server/model/task/aws_times.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/model/task/service_connect.h"
 #include "server/worker/balancer/haproxy/proxy_fallback.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
@@ -204,7 +204,7 @@ static uint8_t share_of(const char *task_id)
 
 void connect_write_config(const struct connect_config *config, struct buffer *out)
 {
-    const uint32_t aws_speed = config->connect->aws_speed;
+    const uint32_t timeout_ms = cluster_policies_of(config->connect).proxy_connect_timeout_ms;
 
     write_common(config, out);
     for (size_t i = 0; i < config->connect->n_endpoints; i++) {
@@ -220,9 +220,7 @@ void connect_write_config(const struct connect_config *config, struct buffer *ou
                              "    server " FALLBACK_SERVER " " FALLBACK_ADDRESS "%" PRIx64
                              " backup pool-max-conn 0%s\n",
                              endpoint->registry_seq, proto_of(endpoint));
-        fallback_append_timeouts(
-            out, aws_speed ? aws_scaled_ms(aws_speed, AWS_PROXY_TIMEOUT_MS) : CONNECT_TIMEOUT_MS,
-            1);
+        fallback_append_timeouts(out, timeout_ms ? timeout_ms : CONNECT_TIMEOUT_MS, 1);
         write_targets(endpoint, share_of(config->task_id), out);
         write_fallback(endpoint, share_of(config->task_id), out);
     }

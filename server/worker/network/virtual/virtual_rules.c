@@ -3,6 +3,7 @@
 #include "server/base/text.h"
 #include "server/model/network/cidr.h"
 #include "server/model/network/virtual_address.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/model/task/container_names.h"
 
 #define TABLE "ip " VIRTUAL_TABLE
@@ -193,7 +194,7 @@ static bool keeps_connection(const struct virtual_client *client,
 {
     if (!flow->has_reply && silent_machines_find(client->silent, flow->reached))
         return false;
-    if (flow->has_reply && client->layout->aws_speed) /* On AWS, nothing resets it. */
+    if (flow->has_reply && !cluster_policies_of(client->layout).resets_connections)
         return true;
     return contains((struct addresses){service->ready, service->n_ready}, flow->reached) ||
            contains((struct addresses){service->excluded, service->n_excluded}, flow->reached) ||

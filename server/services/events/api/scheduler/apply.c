@@ -3,6 +3,7 @@
 
 #include "server/api/kit/tags.h"
 #include "server/api/state/deletions.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/services/events/api/delivery/backlog_write.h"
 #include "server/services/events/api/delivery/timer_write.h"
 #include "server/services/events/api/scheduler/api.h"
@@ -160,7 +161,7 @@ static int put_schedule(struct apply *a, const ProtobufCMessage *request, bool c
     if (!events_name_is_valid(spec->name) || !spec->target || !spec->target->arn ||
         !spec->flexible_time_window)
         return refuse(a, INVALID_PARAMETER, "The schedule is missing required members.");
-    if (settings->aws_speed && spec->has_start_date &&
+    if (cluster_policies_of(settings).refuses_like_aws && spec->has_start_date &&
         spec->start_date < (int64_t)a->now_ms - AWS_START_DATE_AGE_MS)
         return refuse(a, INVALID_PARAMETER,
                       "The StartDate you specify cannot be earlier than 5 minutes ago.");
