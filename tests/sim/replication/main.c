@@ -66,7 +66,7 @@ static void detect(struct history *h, int number)
     const struct machine *machine = &world->machines[number];
     struct db_member *member = &world->members[number];
 
-    member->presence = !runs(machine) ? DB_ABSENT : machine->has_agent ? DB_PRESENT : DB_SILENT;
+    member->presence = !runs(machine) ? DB_DOWN : machine->has_agent ? DB_PRESENT : DB_AGENT_LOST;
     member->is_leaving = machine->is_draining;
     if (!h->is_calm && h->weather != WEATHER_AGENTS && world_chance(world, 3))
         member->presence = (enum db_presence)rng_below(&world->rng, DB_PRESENT + 1);

@@ -214,9 +214,9 @@ static bool acknowledges(const struct view *v, int number)
     bool is_listed = primary_runs(v) && primary->report.acknowledges[number];
 
     if (v->members[number].presence != DB_PRESENT)
-        return is_listed && v->members[number].presence == DB_SILENT;
+        return is_listed && v->members[number].presence == DB_AGENT_LOST;
     return reports(v, number, DB_MEMBER_STANDBY) && is_voter(v, number) &&
-           (is_listed || primary->presence == DB_SILENT);
+           (is_listed || primary->presence == DB_AGENT_LOST);
 }
 
 static bool serves(const struct view *v)

@@ -49,8 +49,8 @@ struct db_report {
 };
 
 enum db_presence {
-    DB_ABSENT, /* It has no running task, or no manager reaches its machine. */
-    DB_SILENT, /* Its worker's agent is lost, but the engine may still work. */
+    DB_DOWN,       /* It has no running task, or no manager reaches its machine. */
+    DB_AGENT_LOST, /* Its worker's agent is lost, but the engine may still work. */
     DB_PRESENT,
 };
 

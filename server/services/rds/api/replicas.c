@@ -56,10 +56,10 @@ Database__Replication *db_replication_new(const struct db_election *election, ui
 static enum db_presence presence_of(const struct channel_member *member)
 {
     if (member->status->state < STATE__TASK_STATE__TASK_RUNNING)
-        return DB_ABSENT;
+        return DB_DOWN;
     if (!member->status->silent)
         return DB_PRESENT;
-    return strstr(member->worker->lost_reason, LOSS_UNREACHABLE) ? DB_ABSENT : DB_SILENT;
+    return strstr(member->worker->lost_reason, LOSS_UNREACHABLE) ? DB_DOWN : DB_AGENT_LOST;
 }
 
 static struct db_member member_of(const struct channel_member *member,
