@@ -187,7 +187,8 @@ if(NOT CAIS_FUZZ)
                         -Wl,--wrap=receiver_error,--wrap=receiver_sleep,--wrap=receiver_stop
                         -Wl,--wrap=issuer_keys_new,--wrap=attempt_run,--wrap=image_registry_delete
                         -Wl,--wrap=components_configure,--wrap=components_api_settings,--wrap=api_set_settings
-                        -Wl,--wrap=runner_start,--wrap=core_loop_wake)
+                        -Wl,--wrap=runner_start,--wrap=core_loop_wake
+                        -Wl,--wrap=table_put_task_status,--undefined=__wrap_table_put_task_status)
     add_executable(sim_run sim/run.c)
     target_link_libraries(sim_run PRIVATE sim house)
     add_library(sim_member STATIC sim/replication/member.c) # A mutant is linked before it.

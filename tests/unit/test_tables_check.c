@@ -163,6 +163,26 @@ TEST(a_wrong_count_is_found_and_named)
     }
 }
 
+TEST(a_task_with_flags_of_no_phase_is_found)
+{
+    State__TaskStatus *status, damaged;
+    State__Task *task;
+    char *text;
+
+    populate();
+    ck_assert_int_eq(table_task(w.txn, task_seq(2), &task), 0);
+    ck_assert_int_eq(table_task_status(w.txn, task->seq, &status), 0);
+    damaged = *status;
+    damaged.drain_until_ms = w.now_ms;
+    ck_assert_int_eq(table_put_task_status(w.txn, task, status, &damaged), 0);
+    text = verdict();
+    ck_assert_ptr_nonnull(text);
+    ck_assert_ptr_nonnull(strstr(text, "its state and flags do not fit the phase STARTING"));
+    free(text);
+    state__task_status__free_unpacked(status, NULL);
+    state__task__free_unpacked(task, NULL);
+}
+
 #define SECRET(version) "{'name':'s','lastNumber':1,'versions':[" version "]}"
 #define CURRENT(number) "{'number':" #number ",'stages':['AWSCURRENT']}"
 

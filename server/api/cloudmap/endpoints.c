@@ -15,6 +15,7 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/model/network/cidr.h"
+#include "server/model/task/task_phase.h"
 
 /* State of a scan over an ECS service's tasks. */
 struct task_scan {
@@ -164,7 +165,7 @@ static bool is_task_healthy(const State__TaskStatus *status, const State__Worker
 {
     if (worker->silent_ms != 0) /* The worker is lost, and the task's service waits for it. */
         return false;
-    return (status->health == STATE__HEALTH_STATE__HEALTH_NONE && !status->silent) ||
+    return (status->health == STATE__HEALTH_STATE__HEALTH_NONE && !task_is_silent(status)) ||
            status->health == STATE__HEALTH_STATE__HEALTH_HEALTHY;
 }
 
@@ -174,7 +175,7 @@ static bool may_be_named(const State__Channel *channel, const State__TaskStatus 
     if (channel)
         return status->state >= STATE__TASK_STATE__TASK_RUNNING &&
                status->state != STATE__TASK_STATE__TASK_STOPPED;
-    return status->state == STATE__TASK_STATE__TASK_RUNNING && !status->desired_stopped;
+    return task_serves(status);
 }
 
 static int each_task(void *context, struct txn *txn, uint64_t seq)

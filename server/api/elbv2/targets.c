@@ -7,6 +7,7 @@
 #include "server/api/elbv2/attributes.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/base/text.h"
+#include "server/model/task/task_phase.h"
 
 bool group_is_checked_by_task(const State__TargetGroup *group)
 {
@@ -98,8 +99,7 @@ static int visit_registered(struct reading *reading, struct txn *txn, const Stat
 /* An absent task has targets only in a lab that imitates AWS (task_targets_update()). */
 static bool is_target(const State__TaskStatus *status)
 {
-    return status->drain_until_ms != 0 || status->absent ||
-           (status->state == STATE__TASK_STATE__TASK_RUNNING && !status->desired_stopped);
+    return task_serves(status) || task_drains(status) || task_is_absent(status);
 }
 
 static int visit_task(struct reading *reading, struct txn *txn, const State__TaskStatus *status,

@@ -15,6 +15,7 @@
 #include "server/api/operator/tables.h"
 #include "server/model/task/cluster_policies.h"
 #include "server/model/task/target_health.h"
+#include "server/model/task/task_phase.h"
 
 /* ---- service events */
 
@@ -213,7 +214,7 @@ static int drop_targets(struct apply *a, State__TaskStatus *after)
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r == 0 && (cluster_policies_of(settings).drops_lost_targets || !after->absent ||
+    if (r == 0 && (cluster_policies_of(settings).drops_lost_targets || !task_is_absent(after) ||
                    targets_health(after) != STATE__HEALTH_STATE__HEALTH_HEALTHY))
         after->n_targets = 0;
     return err_up(r);
@@ -235,9 +236,9 @@ int task_targets_update(struct apply *a, const struct task_pair *pair, State__Ta
     for (size_t i = 0; i < before->n_targets && task_serves(before) && !task_serves(after); i++)
         count_event(a, pair->task->service_seq, before->targets[i]->group_seq,
                     TARGETS_DEREGISTERED);
-    if (before->drain_until_ms == 0 && after->drain_until_ms != 0)
+    if (!task_drains(before) && task_drains(after))
         r = count_drain_event(a, pair->task);
-    if (r == 0 && !task_serves(after) && after->drain_until_ms == 0)
+    if (r == 0 && !task_serves(after) && !task_drains(after))
         r = drop_targets(a, after);
     return err_up(r);
 }
@@ -349,7 +350,7 @@ static int shorten_drain(struct apply *a, uint64_t task_seq, uint64_t by_ms)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     after = *pair.status;
     after.drain_until_ms = by_ms > a->now_ms ? by_ms : 0;
-    return err_up(task_change(a, &pair, &after, after.drain_until_ms == 0));
+    return err_up(task_change(a, &pair, &after, !task_drains(&after)));
 }
 
 int task_targets_shorten_drain(struct apply *a, uint64_t worker_seq, uint64_t by_ms)

@@ -12,12 +12,7 @@
 
 #include "server/api/ecs/task/apply.h"
 #include "server/api/state/apply_internal.h"
-
-/* Return whether the task's targets, if it has any, receive requests. */
-static inline bool task_serves(const State__TaskStatus *status)
-{
-    return status->state == STATE__TASK_STATE__TASK_RUNNING && !status->desired_stopped;
-}
+#include "server/model/task/task_phase.h"
 
 /* Add the task's targets when it starts to serve, and remove them when it stops. task_change()
  * calls this for every change, before `after` is stored. */

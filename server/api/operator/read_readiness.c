@@ -8,6 +8,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/operator/api.h"
 #include "server/model/task/target_health.h"
+#include "server/model/task/task_phase.h"
 
 struct task_counts {
     uint32_t wanted, healthy;
@@ -22,7 +23,7 @@ static bool passes(State__HealthState health)
 /* As for the scheduler, a member with a container health check is judged by that alone. */
 static bool is_healthy(const State__Task *task, const State__TaskStatus *status)
 {
-    if (status->state != STATE__TASK_STATE__TASK_RUNNING || status->silent)
+    if (task_phase(status) != TASK_PHASE_RUNNING)
         return false;
     if (task->member && status->health != STATE__HEALTH_STATE__HEALTH_NONE)
         return passes(status->health);
@@ -36,7 +37,7 @@ static int count_task(void *context, struct txn *txn, uint64_t seq)
     scope(task_record_free) State__Task *task = NULL;
     int r = table_task_status(txn, seq, &status);
 
-    if (r == 0 && status->desired_stopped)
+    if (r == 0 && !task_is_wanted(status))
         return WALK_CONTINUE;
     if (r == 0)
         r = table_task(txn, seq, &task);

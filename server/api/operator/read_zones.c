@@ -7,6 +7,7 @@
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
 #include "server/api/render.h"
+#include "server/model/task/task_phase.h"
 
 /* The zones that have workers, sorted by name. */
 struct zones {
@@ -84,7 +85,7 @@ static int count_service_task(void *context, struct txn *txn, uint64_t seq)
         r = table_task_status(txn, seq, &status);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    zone->service_tasks += task->service_seq != 0 && !status->absent;
+    zone->service_tasks += task->service_seq != 0 && !task_is_absent(status);
     return WALK_CONTINUE;
 }
 

@@ -80,8 +80,7 @@ static char *user_obstacle(const Volume__Job *job, const struct sites *sites)
         const struct volume_user *user = NULL;
 
         while ((user = site_user(sites, &sites->items[i], user)))
-            if (job->step > VOLUME__STEP__STEP_STOP ||
-                (!user->service_seq && !user->desired_stopped))
+            if (job->step > VOLUME__STEP__STEP_STOP || (!user->service_seq && user->is_wanted))
                 return mem_format("%stask %s uses it on worker \"%s\": stop that task first",
                                   user->service_seq ? "" : "the standalone ", user->task_id,
                                   site_name(&sites->items[i]));

@@ -135,8 +135,7 @@ static void add_task(struct job_draft *draft, const struct sites *sites)
     const Operator__VolumeBackupPlan *plan = draft->job->plan;
 
     while (source && (user = site_user(sites, source, user)))
-        if (user->state == STATE__TASK_STATE__TASK_RUNNING && !user->desired_stopped &&
-            (!best || (user->is_written && !best->is_written)))
+        if (user->serves && (!best || (user->is_written && !best->is_written)))
             best = user;
     user = draft->job->from_pool ? job_blocking_user(sites) : site_user(sites, source, NULL);
     if (best)

@@ -75,8 +75,7 @@ static int rank_site(const struct sites *sites, const struct site *site)
     int best = 0;
 
     while ((user = site_user(sites, site, user))) {
-        bool runs = user->state == STATE__TASK_STATE__TASK_RUNNING && !user->desired_stopped;
-        int rank = runs ? 2 + !!user->is_written : 1;
+        int rank = user->serves ? 2 + !!user->is_written : 1;
 
         if (rank > best)
             best = rank;

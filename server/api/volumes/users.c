@@ -9,6 +9,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/model/task/member.h"
+#include "server/model/task/task_phase.h"
 #include "server/model/task/volume.h"
 
 struct search {
@@ -69,8 +70,8 @@ static int add_uses(struct search *search, const State__Task *task, const State_
             .since_ms = task->created_ms,
             .state = status->state,
             .has_started = status->started_ms != 0,
-            .desired_stopped = status->desired_stopped,
-            .is_silent = status->silent,
+            .is_wanted = task_is_wanted(status),
+            .serves = task_serves(status),
         };
     }
     return 0;

@@ -30,9 +30,8 @@ struct volume_user {
     char *service;        /* "": a standalone task. */
     uint64_t since_ms;    /* When the task was placed. */
     State__TaskState state;
-    bool has_started; /* It has been RUNNING, so the directory has existed. */
-    bool desired_stopped;
-    bool is_silent; /* As in state.TaskStatus. */
+    bool has_started;       /* It has been RUNNING, so the directory has existed. */
+    bool is_wanted, serves; /* As in server/model/task/task_phase.h. */
 };
 
 struct volume_users {

@@ -31,6 +31,7 @@
 #include "server/model/task/member.h"
 #include "server/model/task/secret_file.h"
 #include "server/model/task/task_override.h"
+#include "server/model/task/task_phase.h"
 #include "server/model/task/task_requires.h"
 #include "server/model/task/volume.h"
 #include "server/services/ecr/manager/logins.h"
@@ -588,7 +589,7 @@ static int add_is_sole(struct assembly *all, const State__Task *task,
 static int add_assignment(struct assembly *all, State__Task *task, const State__TaskStatus *status)
 {
     /* A task keeps running while its targets drain. */
-    bool stop = status->desired_stopped && status->drain_until_ms == 0;
+    bool stop = !task_is_wanted(status) && !task_drains(status);
     bool starts = status->state <= STATE__TASK_STATE__TASK_PENDING;
     Worker__Assignment *assignment = mem_new(Worker__Assignment);
     int r;
@@ -618,7 +619,7 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     }
     assignment->overrides = steal(task->overrides);
     assignment->attachment = steal(task->attachment);
-    assignment->drains = status->drain_until_ms != 0;
+    assignment->drains = task_drains(status);
     if (starts) {
         assignment->tags = steal(task->tags);
         assignment->n_tags = task->n_tags;

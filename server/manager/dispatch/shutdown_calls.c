@@ -11,6 +11,7 @@
 #include "server/api/render.h"
 #include "server/consensus/core/visibility.h"
 #include "server/model/task/interruption.h"
+#include "server/model/task/task_phase.h"
 #include "server/net/tls/identity.h"
 
 enum { STOPS_PER_CALL = 50 };
@@ -138,7 +139,7 @@ static int check_task(void *context, struct txn *txn, uint64_t seq)
         return progress->is_done ? WALK_CONTINUE : WALK_STOP;
     }
     progress->is_done = false;
-    if (!is_daemon && !status->desired_stopped)
+    if (!is_daemon && task_is_wanted(status))
         stop_task(progress, task);
     return progress->stop_count < STOPS_PER_CALL ? WALK_CONTINUE : WALK_STOP;
 }

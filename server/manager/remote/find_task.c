@@ -7,6 +7,7 @@
 #include "server/api/render.h"
 #include "server/consensus/core/visibility.h"
 #include "server/model/arn/arn.h"
+#include "server/model/task/task_phase.h"
 
 struct search {
     struct txn *txn;
@@ -47,7 +48,7 @@ static int rank_task(struct txn *txn, uint64_t seq, enum task_rank *out)
     else if (!usage->connected)
         *out = RANK_OUT_OF_REACH;
     else
-        *out = status->desired_stopped ? RANK_STOPPING : RANK_SERVING;
+        *out = task_is_wanted(status) ? RANK_SERVING : RANK_STOPPING;
     return 0;
 }
 

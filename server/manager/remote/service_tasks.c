@@ -8,6 +8,7 @@
 #include "server/api/render.h"
 #include "server/consensus/core/visibility.h"
 #include "server/model/task/interruption.h"
+#include "server/model/task/task_phase.h"
 
 struct search {
     State__Service *service;
@@ -114,7 +115,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     record_failure(search, task, status);
-    if (status->state != STATE__TASK_STATE__TASK_STOPPED && !status->absent) {
+    if (status->state != STATE__TASK_STATE__TASK_STOPPED && !task_is_absent(status)) {
         add(search->out, placed);
         return 0;
     }

@@ -2,6 +2,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/elbv2/task_targets.h"
+#include "server/model/task/task_phase.h"
 
 /* Mark one task, unless it is stopping or belongs to another service. */
 static int move_one(struct apply *a, uint64_t service_seq, uint64_t task_seq)
@@ -13,7 +14,7 @@ static int move_one(struct apply *a, uint64_t service_seq, uint64_t task_seq)
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     after = *pair.status;
-    if (pair.task->service_seq != service_seq || after.desired_stopped || after.leaving)
+    if (pair.task->service_seq != service_seq || !task_is_wanted(&after) || after.leaving)
         return 0;
     after.leaving = true;
     apply_result_task(a, pair.task->id);

@@ -5,14 +5,10 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/model/arn/arn.h"
+#include "server/model/task/task_phase.h"
 
 #define MINUTE_MS                  60000u
 #define DEFAULT_PROTECTION_MINUTES 120 /* ECS's default. */
-
-static bool is_live(const State__TaskStatus *status)
-{
-    return !status->desired_stopped && status->state != STATE__TASK_STATE__TASK_STOPPED;
-}
 
 /* ---- a deployment that waits for protected tasks */
 
@@ -32,7 +28,7 @@ static int each_task(void *context, struct txn *txn, uint64_t seq)
     (void)txn;
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (pair.task->deployment_seq == older->primary_seq || !is_live(pair.status))
+    if (pair.task->deployment_seq == older->primary_seq || !task_is_wanted(pair.status))
         return 0;
     if (pair.status->protected_until_ms > older->a->now_ms)
         older->has_protected = true;
@@ -87,7 +83,7 @@ static int protect(struct apply *a, const struct task_pair *pair, uint64_t until
     bool is_protected = after.protected_until_ms > a->now_ms, blocked = false;
     int r = 0;
 
-    if (pair->task->service_seq == 0 || !is_live(pair->status)) {
+    if (pair->task->service_seq == 0 || !task_is_wanted(pair->status)) {
         *out_reason = "TASK_NOT_VALID";
         return 0;
     }

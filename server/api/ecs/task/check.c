@@ -2,12 +2,13 @@
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/state/tables_check_internal.h"
 #include "server/base/err.h"
+#include "server/model/task/task_phase.h"
 
 static void add_to(struct sum *sum, const State__Task *task, const State__TaskStatus *status)
 {
     if (status->state < STATE__TASK_STATE__TASK_RUNNING)
         sum->pending++;
-    else if (!status->absent)
+    else if (!task_is_absent(status))
         sum->running++;
     sum->cpu += task->cpu;
     sum->memory += task->memory;
@@ -27,9 +28,9 @@ static int add_to_deployment(struct tables_check *c, const State__Task *task,
         return 0;
     if (!sum || sum->owner != task->service_seq)
         return check_differs(c, "task %s: no deployment", task->id);
-    if (status->desired_stopped)
+    if (!task_is_wanted(status))
         sum->stopping++;
-    else if (status->state < STATE__TASK_STATE__TASK_RUNNING || status->silent)
+    else if (task_phase(status) != TASK_PHASE_RUNNING)
         sum->pending++;
     else
         sum->running++;
@@ -96,11 +97,9 @@ static int check_task(struct tables_check *c, const State__Task *task,
         return check_differs(c, "task %s: its cluster or worker is missing", task->id);
     if (status->version == 0)
         return check_differs(c, "task %s: no version", task->id);
-    if (status->state >= STATE__TASK_STATE__TASK_DEACTIVATING && !status->desired_stopped)
-        return check_differs(c, "task %s: stopping, but its desired status is RUNNING", task->id);
-    if (status->absent && (status->state != STATE__TASK_STATE__TASK_RUNNING || !status->silent ||
-                           !status->desired_stopped))
-        return check_differs(c, "task %s: absent, but not a silent task that is to stop", task->id);
+    if (!task_status_is_valid(status))
+        return check_differs(c, "task %s: its state and flags do not fit the phase %s", task->id,
+                             task_phase_name(task_phase(status)));
     if (worker && worker->changed_index < status->changed_index)
         worker->changed_index = status->changed_index;
     if (!stopped) {

@@ -12,6 +12,7 @@
 #include "server/model/task/docker_labels.h"
 #include "server/model/task/provider.h"
 #include "server/model/task/task_network.h"
+#include "server/model/task/task_phase.h"
 #include "server/model/task/task_state.h"
 
 /* The records that one task description is built from. */
@@ -333,7 +334,7 @@ static void add_identity(struct render *render, Ecs__Task *task, const State__Ta
 static void add_status(Ecs__Task *task, const State__TaskStatus *status)
 {
     task->last_status = state_text(status->state);
-    task->desired_status = mem_string(status->desired_stopped ? "STOPPED" : "RUNNING");
+    task->desired_status = mem_string(task_is_wanted(status) ? "RUNNING" : "STOPPED");
     task->stopped_reason = copy_unless_empty(status->stopped_reason);
     SET(task, health_status, health_status(status->health));
     SET(task, version, (int64_t)status->version);

@@ -9,6 +9,7 @@
 #include "server/api/state/tables.h"
 #include "server/model/task/cluster_policies.h"
 #include "server/model/task/service_tags.h"
+#include "server/model/task/task_phase.h"
 
 /* ---- lists of seqs, in buffers */
 
@@ -118,9 +119,9 @@ static int lose_standalone_task(struct apply *a, struct loss *loss, const struct
     const State__Worker *worker = loss->worker;
     State__TaskStatus after = *pair->status;
 
-    if (after.desired_stopped || !is_in_grace(a, worker))
+    if (!task_is_wanted(&after) || !is_in_grace(a, worker))
         return err_up(task_give_up(a, pair, worker->grace_ms ? worker->lost_reason : loss->reason));
-    if (after.silent || after.state != STATE__TASK_STATE__TASK_RUNNING)
+    if (task_phase(&after) != TASK_PHASE_RUNNING)
         return 0;
     return err_up(task_mark_silent(a, pair, &after));
 }
@@ -150,13 +151,13 @@ static int lose_task(struct apply *a, struct loss *loss, const struct task_pair 
 
     if (pair->task->service_seq == 0)
         return err_up(lose_standalone_task(a, loss, pair));
-    if (pair->status->absent)
+    if (task_is_absent(pair->status))
         return is_in_grace(a, loss->worker) ? 0 : err_up(give_up(a, loss, pair));
     r = tied_lose(a, pair, loss->worker, &is_tied);
     if (r < 0 || is_tied)
         return err_up(r);
-    return err_up(pair->status->desired_stopped ? give_up(a, loss, pair)
-                                                : lose_wanted_task(a, loss, pair));
+    return err_up(task_is_wanted(pair->status) ? lose_wanted_task(a, loss, pair)
+                                               : give_up(a, loss, pair));
 }
 
 static int add_loss_event(struct apply *a, const struct loss *loss, const struct service_loss *lost)

@@ -7,6 +7,7 @@
 #include "server/api/kit/paging.h"
 #include "server/api/render.h"
 #include "server/model/arn/arn.h"
+#include "server/model/task/task_phase.h"
 
 int render_task_by_id(struct render *render, const State__Cluster *cluster, const char *id,
                       bool tags, Ecs__Task **out)
@@ -207,7 +208,7 @@ static int list_task(void *context, struct txn *txn, uint64_t seq)
         r = check_launch_type(list, txn, task, &matches);
     if (r == 0 && matches)
         r = table_task_status(txn, seq, &status);
-    if (r == 0 && status && status->desired_stopped == list->stopped)
+    if (r == 0 && status && task_is_wanted(status) != list->stopped)
         ADD(list->response, task_arns,
             arn_task(list->page.render->settings, list->cluster->name, task->id));
     return r < 0 ? err_up(r) : WALK_CONTINUE;

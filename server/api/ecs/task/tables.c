@@ -7,6 +7,7 @@
 #include "server/api/state/tables_write.h"
 #include "server/base/err.h"
 #include "server/model/task/short_id.h"
+#include "server/model/task/task_phase.h"
 #include "storage/record.h"
 
 const struct record_table task_status_table = {.id = TABLE_TASK_STATUS,
@@ -252,9 +253,9 @@ int table_put_task_status(struct txn *txn, const State__Task *task, const State_
     int r = put_status(txn, task->seq, status);
 
     must(!was_stopped); /* A STOPPED task never changes. */
-    if (r == 0 && before->desired_stopped != status->desired_stopped)
-        r = task_list_move(txn, cluster_list(task->cluster_seq, before->desired_stopped),
-                           cluster_list(task->cluster_seq, status->desired_stopped), task->seq);
+    if (r == 0 && task_is_wanted(before) != task_is_wanted(status))
+        r = task_list_move(txn, cluster_list(task->cluster_seq, !task_is_wanted(before)),
+                           cluster_list(task->cluster_seq, !task_is_wanted(status)), task->seq);
     if (r == 0 && status->state == STATE__TASK_STATE__TASK_STOPPED)
         r = reindex_stopped(txn, task, before, status->stopped_ms);
     return err_up(r);

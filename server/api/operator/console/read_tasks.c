@@ -5,6 +5,7 @@
 #include "proto/codec/message.h"
 #include "server/api/operator/console/api.h"
 #include "server/api/operator/console/summaries.h"
+#include "server/model/task/task_phase.h"
 #include "server/model/task/task_state.h"
 
 enum { CANDIDATES_MAX = 2048 }; /* Tasks examined per page. */
@@ -67,11 +68,11 @@ static Operator__TaskSummary *summary_of(const State__Task *task, const State__T
     out->group = mem_string(task->group);
     out->task_definition = mem_format("%s:%u", task->family, task->revision);
     out->last_status = mem_string(task_state_name(status->state));
-    out->desired_status = mem_string(status->desired_stopped ? "STOPPED" : "RUNNING");
+    out->desired_status = mem_string(task_is_wanted(status) ? "RUNNING" : "STOPPED");
     out->stopped_reason = *status->stopped_reason ? mem_string(status->stopped_reason) : NULL;
     if (status->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
         SET(out, unhealthy, true);
-    if (status->silent)
+    if (task_is_silent(status))
         SET(out, silent, true);
     if (task->member)
         SET(out, member, as_count(task->member->number));

@@ -9,6 +9,7 @@
 #include "server/api/operator/console/summaries.h"
 #include "server/api/operator/tables.h"
 #include "server/base/mem.h"
+#include "server/model/task/task_phase.h"
 
 enum {
     WORKER_TASKS_MAX = 48, /* Tasks per worker whose groups are reported. */
@@ -155,7 +156,7 @@ static int add_task(void *context, struct txn *txn, uint64_t seq)
         r = table_task_status(txn, seq, &status);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (!status->absent)
+    if (!task_is_absent(status))
         group_named(grouping->worker, task->group)->count++;
     return --grouping->left > 0 ? WALK_CONTINUE : WALK_STOP;
 }

@@ -9,6 +9,7 @@
 #include "server/model/efs/efs_volume.h"
 #include "server/model/task/attributes.h"
 #include "server/model/task/provider.h"
+#include "server/model/task/task_phase.h"
 
 enum {
     /* After so many failures in a row the status is "failed". The attempts continue. */
@@ -52,7 +53,7 @@ static int visit_task(struct txn *txn, uint64_t seq, struct db_parts *parts)
     parts->has_run |= status->started_ms != 0;
     if (!parts->deployment || task->deployment_seq != parts->deployment->seq)
         return 0;
-    if (status->desired_stopped || status->state == STATE__TASK_STATE__TASK_STOPPED) {
+    if (!task_is_wanted(status)) {
         parts->crash_count = has_crashed(status) ? parts->crash_count + 1 : 0;
         free(parts->stop_reason);
         parts->stop_reason = mem_string(status->stopped_reason);
@@ -86,8 +87,8 @@ static int read_tasks(struct txn *txn, struct db_parts *parts)
     r = table_worker(txn, parts->task->worker_seq, &parts->worker);
     if (r == 0)
         r = table_worker_usage(txn, parts->task->worker_seq, &usage);
-    parts->is_healthy = r == 0 && usage->connected && !parts->status->silent &&
-                        parts->status->state == STATE__TASK_STATE__TASK_RUNNING &&
+    parts->is_healthy = r == 0 && usage->connected &&
+                        task_phase(parts->status) == TASK_PHASE_RUNNING &&
                         parts->status->health == STATE__HEALTH_STATE__HEALTH_HEALTHY;
     return r < 0 ? err_up(r) : 0;
 }
@@ -127,7 +128,7 @@ static int read_members(struct txn *txn, const Database__Instance *instance, str
         bool is_current = status && !replicas->members[number].is_outdated;
 
         parts->has_all_members &= is_current && works;
-        is_settled &= is_current && (works || status->silent);
+        is_settled &= is_current && (works || task_is_silent(status));
     }
     parts->is_changing = *instance->transition && !is_settled;
     return 0;

@@ -6,6 +6,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/base/text.h"
 #include "server/model/task/interruption.h"
+#include "server/model/task/task_phase.h"
 #include "server/services/rds/api/member_lines.h"
 
 /* ---- the stored state */
@@ -57,7 +58,7 @@ static enum db_presence presence_of(const struct channel_member *member)
 {
     if (member->status->state < STATE__TASK_STATE__TASK_RUNNING)
         return DB_DOWN;
-    if (!member->status->silent)
+    if (!task_is_silent(member->status))
         return DB_PRESENT;
     return strstr(member->worker->lost_reason, LOSS_UNREACHABLE) ? DB_DOWN : DB_AGENT_LOST;
 }
@@ -67,7 +68,7 @@ static struct db_member member_of(const struct channel_member *member,
 {
     return (struct db_member){
         .presence = presence_of(member),
-        .is_leaving = member->status->desired_stopped ||
+        .is_leaving = !task_is_wanted(member->status) ||
                       member->worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE,
         .is_outdated = member->task->deployment_seq != service->primary_deployment_seq,
         .report = db_report_parse(member->status->member_report),
@@ -111,7 +112,7 @@ const char *db_replicas_state(const struct db_replicas *replicas, int number)
 
     if (!status)
         return "stopped";
-    if (status->silent)
+    if (task_is_silent(status))
         return "unreachable";
     /* It has not yet received the order that ends the role that it reports. */
     if (member->report.state == DB_MEMBER_UNKNOWN ||

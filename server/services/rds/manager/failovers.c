@@ -8,6 +8,7 @@
 #include "server/consensus/core/visibility.h"
 #include "server/model/task/aws_times.h"
 #include "server/model/task/cluster_policies.h"
+#include "server/model/task/task_phase.h"
 #include "server/services/rds/api/member_lines.h"
 #include "server/services/rds/api/replicas.h"
 #include "server/system/log.h"
@@ -51,7 +52,7 @@ static int must_wait(struct txn *txn, const Database__Instance *instance,
         return 0;
     last = replicas->tasks[election->primary].status;
     r = table_settings(txn, &settings);
-    *out = settings && !(last && last->silent) &&
+    *out = settings && !(last && task_is_silent(last)) &&
            now_ms - election->since_ms < cluster_policies_of(settings).failover_ms;
     return r < 0 ? err_up(r) : 0;
 }

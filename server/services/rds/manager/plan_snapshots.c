@@ -7,6 +7,7 @@
 #include "server/api/secretsmanager/tables.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/task_phase.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/manager/plan.h"
 #include "server/services/rds/manager/scripts.h"
@@ -87,7 +88,7 @@ static bool is_job_of(const Volume__Job *job, const Database__Snapshot *snapshot
 
 static bool can_back_up(const struct source *source)
 {
-    if (!source || !source->parts.is_healthy || source->parts.status->silent)
+    if (!source || !source->parts.is_healthy || task_is_silent(source->parts.status))
         return false;
     if (source->instance->phase == DB_PHASE(FINAL)) /* No member may still admit clients. */
         return !db_is_replicated(source->instance) || source->parts.has_all_members;

@@ -4,6 +4,7 @@
 
 #include "server/api/ecs/task/leased.h"
 #include "server/base/err.h"
+#include "server/model/task/task_phase.h"
 #include "storage/short_number.h"
 
 /* These are part of the stored format. */
@@ -19,7 +20,7 @@ size_t task_lists_of(const State__Task *task, const State__TaskStatus *status,
     size_t count = 0;
 
     out[count++] = (struct task_list){
-        status->desired_stopped ? TASKS_DESIRED_STOPPED : TASKS_DESIRED_RUNNING, task->cluster_seq};
+        task_is_wanted(status) ? TASKS_DESIRED_RUNNING : TASKS_DESIRED_STOPPED, task->cluster_seq};
     if (task_is_listed_by_service(task))
         out[count++] = (struct task_list){TASKS_OF_SERVICE, task->service_seq};
     if (status->state == STATE__TASK_STATE__TASK_STOPPED)

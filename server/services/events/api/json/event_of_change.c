@@ -29,7 +29,7 @@ static void rewind_task(State__TaskStatus *status, const struct state_change *ch
         status->pull_started_ms = status->pull_stopped_ms = 0;
     if (state != STATE__TASK_STATE__TASK_STOPPED)
         status->stopped_ms = status->execution_stopped_ms = 0;
-    if (!status->desired_stopped) {
+    if (!change->task.desired_stopped) {
         status->stop_code = STATE__STOP_CODE__STOP_NONE;
         status->stopping_ms = 0;
         message_set_text(&status->stopped_reason, mem_string(""));
