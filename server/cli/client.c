@@ -165,14 +165,6 @@ static int receive_head(struct channel *channel, int64_t deadline_ms, struct buf
     return 0;
 }
 
-static bool has_status(const char *head, size_t len, int status)
-{
-    const size_t version = strlen("HTTP/1.1 ");
-
-    return len > version && starts_with_nocase(head, "HTTP/1.") &&
-           strtol(head + version, NULL, 10) == status;
-}
-
 int client_begin(struct channel *channel, struct bytes request, int status, unsigned timeout_ms,
                  struct buffer *out_first, struct client_response *out)
 {
@@ -185,7 +177,7 @@ int client_begin(struct channel *channel, struct bytes request, int status, unsi
         r = receive_head(channel, deadline_ms, &bytes, &head);
     if (r < 0)
         return err_up(r);
-    if (!has_status(buffer_text(&bytes), head, status))
+    if (response_status(buffer_bytes(&bytes)) != status)
         return err_up(
             receive_json(channel, (struct bytes){bytes.base, bytes.len}, deadline_ms, out));
     buffer_append(out_first, bytes.base + head, bytes.len - head);

@@ -2,13 +2,31 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "server/base/err.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+
+int response_status(struct bytes start)
+{
+    char line[32] = "", code[5];
+
+    if (start.len > 0)
+        memcpy(line, start.base, MIN(start.len, sizeof line - 1));
+    return sscanf(line, "HTTP/%*1[0-9].%*1[0-9]%*[ \t]%4[0-9]", code) == 1 && strlen(code) == 3
+               ? (int)number_prefix(code)
+               : 0;
+}
+
+bool response_is_interim(int status)
+{
+    return status >= 100 && status < 200 && status != 101;
+}
 
 /* Return a header's value, which runs to the end of its line, or NULL if it is absent. */
 static const char *header(const char *head, const char *name)
@@ -40,21 +58,13 @@ static int read_length(struct response_parser *parser, const char *text)
     return end && *end == '\r' ? 0 : err_new(-EPROTO);
 }
 
-/* 101 is not interim, because another protocol follows it. */
-static bool is_interim(int status)
-{
-    return status >= 100 && status < 200 && status != 101;
-}
-
 static int read_head(struct response_parser *parser, const char *head)
 {
     const char *length = header(head, "Content-Length");
     const char *coding = header(head, "Transfer-Encoding");
 
-    if (!text_starts_with(head, "HTTP/1.") || strlen(head) < 12 || head[8] != ' ')
-        return err_new(-EPROTO);
-    parser->status = (int)strtol(head + 9, NULL, 10);
-    if (is_interim(parser->status))
+    parser->status = response_status(text_bytes(head));
+    if (response_is_interim(parser->status))
         return 0;
     if (parser->status < 200 || parser->status > 599)
         return err_new(-EPROTO);
@@ -97,7 +107,7 @@ static int find_final_head(struct response_parser *parser)
 {
     int r;
 
-    while ((r = find_head(parser)) == 0 && is_interim(parser->status)) {
+    while ((r = find_head(parser)) == 0 && response_is_interim(parser->status)) {
         parser->interim_len += parser->head_len;
         parser->bytes.len -= parser->head_len;
         memmove(parser->bytes.base, parser->bytes.base + parser->head_len, parser->bytes.len);
@@ -108,13 +118,22 @@ static int find_final_head(struct response_parser *parser)
     return r < 0 ? err_up(r) : r;
 }
 
+/* Store a trailer, or the empty line after the last, in the form that header() reads. */
+static int read_trailer(struct response_parser *parser, const char *line, size_t len)
+{
+    if (parser->trailers.len + len > RESPONSE_PARSER_HEAD_MAX)
+        return err_new(-EPROTO);
+    buffer_append_format(&parser->trailers, "\r\n%.*s", (int)len, line);
+    return len == 0 ? 0 : RESPONSE_PARTIAL;
+}
+
 /* Handle a "\r\n"-terminated line between chunks. Returns the same as response_parser_feed(). */
 static int read_chunk_line(struct response_parser *parser, const char *line, size_t len)
 {
     unsigned long long size;
 
     if (parser->chunks == CHUNKS_TRAILER)
-        return len == 0 ? 0 : RESPONSE_PARTIAL;
+        return read_trailer(parser, line, len);
     if (parser->chunks == CHUNKS_DATA) {
         parser->chunks = CHUNKS_SIZE;
         return len == 0 ? RESPONSE_PARTIAL : err_new(-EPROTO);
@@ -201,6 +220,11 @@ const char *response_parser_header(const struct response_parser *parser, const c
     return header((const char *)parser->bytes.base, name);
 }
 
+const char *response_parser_trailer(struct response_parser *parser, const char *name)
+{
+    return header(buffer_text(&parser->trailers), name);
+}
+
 struct bytes response_parser_body(const struct response_parser *parser)
 {
     return (struct bytes){parser->bytes.base + parser->head_len, parser->body_len};
@@ -209,5 +233,6 @@ struct bytes response_parser_body(const struct response_parser *parser)
 void response_parser_fini(struct response_parser *parser)
 {
     buffer_fini(&parser->bytes);
+    buffer_fini(&parser->trailers);
     *parser = (struct response_parser){0};
 }

@@ -38,7 +38,15 @@ struct response_parser {
     int status;
     enum response_chunk_state chunks;
     size_t chunk_left;
+    struct buffer trailers;
 };
+
+/* Return the code of a response that starts like "HTTP/1.1 200", or else 0. What follows the code
+ * is not checked, so this also suits servers whose responses the parser would refuse. */
+int response_status(struct bytes start);
+
+/* Return whether another response follows one with this code. After 101, another protocol does. */
+bool response_is_interim(int status);
 
 /* Feed received bytes. Return 0 when the response is complete, RESPONSE_PARTIAL, or -EPROTO. */
 int response_parser_feed(struct response_parser *parser, const void *base, size_t len);
@@ -50,6 +58,9 @@ int response_parser_end(struct response_parser *parser);
 /* Return a header's value, terminated by "\r", or NULL if it is absent. The head must be complete.
  * The result points into the parser's buffer. */
 const char *response_parser_header(const struct response_parser *parser, const char *name);
+
+/* The same for a trailer of a chunked body. The response must be complete. */
+const char *response_parser_trailer(struct response_parser *parser, const char *name);
 
 /* Return the body of a complete response. It points into the parser's buffer. */
 struct bytes response_parser_body(const struct response_parser *parser);

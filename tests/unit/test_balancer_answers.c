@@ -170,7 +170,9 @@ static const struct {
     {"12", "h2", true, "HTTP/1.1 200 OK\r\nx-cais-answered: yes\r\ngrpc-status: 12\r\n\r\n",
      CHECK_GOOD},
     {"0", "h2", true, "HTTP/1.1 200 OK\r\nx-cais-answered: yes\r\n\r\n", MORE},
-    {"0", "h2", true, "HTTP/1.1 200 OK\r\nx-cais-answered: yes\r\n\r\n0\r\ngrpc-status: 0\r\n\r\n",
+    {"0", "h2", true,
+     "HTTP/1.1 200 OK\r\nx-cais-answered: yes\r\ntransfer-encoding: chunked\r\n\r\n"
+     "0\r\ngrpc-status: 0\r\n\r\n",
      CHECK_GOOD},
 };
 

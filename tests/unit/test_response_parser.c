@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/text.h"
 #include "server/net/response_parser.h"
 #include "tests/unit/cases.h"
 
@@ -142,5 +143,49 @@ TEST(endless_interim_responses_are_refused)
     for (size_t taken = 0; r == RESPONSE_PARTIAL && taken < RESPONSE_PARSER_HEAD_MAX * 2UL;
          taken += strlen(interim))
         r = response_parser_feed(&answer, interim, strlen(interim));
+    ck_assert_int_eq(r, -EPROTO);
+}
+
+static const struct {
+    const char *start;
+    int status;
+} status_lines[] = {
+    {"HTTP/1.1 200 OK\r\n", 200},
+    {"HTTP/1.0 404\n", 404},
+    {"HTTP/1.1 503", 503},
+    {"HTTP/2.0  204 From a careless server, with a long reason\r\n", 204},
+    {"HTTP/1.1 20", 0},
+    {"HTTP/1.1 2000 OK\r\n", 0},
+    {"HTTP/1.1 -200 OK\r\n", 0},
+    {"HTTP/1.1\r\n200", 0},
+    {"SSH-2.0-OpenSSH\r\n", 0},
+    {"", 0},
+};
+
+TEST(a_status_line_has_a_version_and_three_digits, .rows = ROWS(status_lines))
+{
+    ck_assert_int_eq(response_status(text_bytes(status_lines[_i].start)), status_lines[_i].status);
+}
+
+TEST(trailers_are_kept_apart_from_headers_and_body)
+{
+    static const char text[] = CHUNKED "6\r\n\r\nc: 3\r\n0\r\nA: 1\r\nb:2\r\n\r\n";
+    scope(response_parser_fini) struct response_parser parser = {.accepts_chunks = true};
+
+    ck_assert_int_eq(response_parser_feed(&parser, text, strlen(text)), 0);
+    ck_assert_pstr_eq(response_parser_trailer(&parser, "a"), "1\r\nb:2\r\n");
+    ck_assert_pstr_eq(response_parser_trailer(&parser, "b"), "2\r\n");
+    ck_assert_ptr_null(response_parser_trailer(&parser, "c"));
+    ck_assert_ptr_null(response_parser_header(&parser, "a"));
+}
+
+TEST(endless_trailers_are_refused)
+{
+    static const char start[] = CHUNKED "0\r\n", trailer[] = "a: 1\r\n";
+    scope(response_parser_fini) struct response_parser parser = {.accepts_chunks = true};
+    int r = response_parser_feed(&parser, start, strlen(start));
+
+    for (size_t i = 0; i < RESPONSE_PARSER_HEAD_MAX && r == RESPONSE_PARTIAL; i++)
+        r = response_parser_feed(&parser, trailer, strlen(trailer));
     ck_assert_int_eq(r, -EPROTO);
 }

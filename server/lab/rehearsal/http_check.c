@@ -9,10 +9,10 @@
 
 #include "server/base/mem.h"
 #include "server/base/must.h"
-#include "server/base/number.h"
 #include "server/lab/rehearsal/timeline.h"
 #include "server/net/address.h"
 #include "server/net/channel_unverified.h"
+#include "server/net/response_parser.h"
 
 enum {
     ROUND_MS = 25, /* Timeout of one poll() call. */
@@ -20,7 +20,7 @@ enum {
     ROUND_MAX_MS = 50,
 };
 
-/* The start of a response. response_parser.h is too strict for users' servers: here the status
+/* The start of a response. The full parser is too strict for users' servers: here the status
  * alone counts, whatever follows it, and lines may end in a bare "\n". */
 struct head {
     char bytes[sizeof "HTTP/1.1 200" - 1];
@@ -53,11 +53,7 @@ static int dial(const char *address)
 /* Return the status code, or 0 if there is none. */
 static int status_of(const struct head *head)
 {
-    bool has_status = head->len == sizeof head->bytes && memcmp(head->bytes, "HTTP/1.", 7) == 0;
-    char digits[sizeof "200"] = "";
-
-    memcpy(digits, head->bytes + strlen("HTTP/1.1 "), strlen("200"));
-    return has_status ? (int)number_prefix(digits) : 0;
+    return response_status((struct bytes){head->bytes, head->len});
 }
 
 /* Parse one byte. An interim response such as 103 ends with an empty line and is followed by the

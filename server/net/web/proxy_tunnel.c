@@ -2,12 +2,12 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <string.h>
 
 #include "server/base/base64.h"
 #include "server/base/err.h"
 #include "server/base/hex.h"
 #include "server/base/mem.h"
-#include "server/base/text.h"
 #include "server/net/response_parser.h"
 #include "server/net/web/proxy.h"
 
@@ -43,8 +43,7 @@ static bool is_accepted(struct channel *channel, int64_t deadline_ms)
     while (!strstr(buffer_text(&head), "\r\n\r\n"))
         if (head.len > RESPONSE_PARSER_HEAD_MAX || channel_await(channel, deadline_ms, &head) != 0)
             return false;
-    return text_starts_with(buffer_text(&head), "HTTP/1.1 2") ||
-           text_starts_with(buffer_text(&head), "HTTP/1.0 2");
+    return response_status(buffer_bytes(&head)) / 100 == 2;
 }
 
 int proxy_tunnel_dial(const char *proxy, const char *address, int64_t deadline_ms,

@@ -2,17 +2,16 @@
 
 #include <string.h>
 
+#include "server/net/response_parser.h"
+
 enum { HELD_BYTES_MAX = 64 << 10 };
 
 /* A response such as 100 Continue, without which the server would never get the body. */
 static bool is_interim(struct bytes response)
 {
-    static const char start[] = "HTTP/1.1 10";
-    const char *text = response.base;
-
-    return response.len > strlen(start) && memcmp(text, start, strlen(start)) == 0 &&
-           text[strlen(start)] != '1' &&
-           memmem(text, response.len, "\r\n\r\n", 4) == text + response.len - 4;
+    return response_is_interim(response_status(response)) &&
+           memmem(response.base, response.len, "\r\n\r\n", 4) ==
+               (const char *)response.base + response.len - 4;
 }
 
 static enum relay_action inspect_response(struct http_filter *filter, struct bytes response)

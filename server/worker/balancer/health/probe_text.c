@@ -1,12 +1,10 @@
 #include "server/worker/balancer/health/probe_text.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "server/base/mem.h"
 #include "server/base/number.h"
+#include "server/net/response_parser.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 #include "server/worker/balancer/health/matcher.h"
 
@@ -59,49 +57,18 @@ void probe_request(struct buffer *out, const struct probe_config *config)
         append_http(out, config);
 }
 
-/* Return the length of the header lines at `at`, including the final empty line, or 0 if they are
- * incomplete. */
-static size_t lines_len(const char *at)
+/* The gRPC status is in a header or else a trailer. */
+static bool find_grpc_status(struct bytes response, uint32_t *out)
 {
-    const char *end = strstr(at, "\r\n\r\n");
+    scope(response_parser_fini) struct response_parser parser = {.accepts_chunks = true};
+    int r = response_parser_feed(&parser, response.base, response.len);
+    const char *value = parser.head_len > 0 ? response_parser_header(&parser, "grpc-status") : NULL;
 
-    return end ? (size_t)(end - at) + strlen("\r\n\r\n") : 0;
-}
-
-static bool find_grpc_in(const char *lines, uint32_t *out)
-{
-    static const char name[] = "\ngrpc-status:"; /* HAProxy writes names in lower case. */
-    const char *at = memmem(lines, lines_len(lines), name, strlen(name));
-
-    if (at)
-        *out = (uint32_t)number_prefix(at + strlen(name));
-    return at != NULL;
-}
-
-/* Return the last chunk of a body, which is empty and followed by the trailers, or NULL if it has
- * not arrived. */
-static const char *last_chunk(const char *at, const char *end)
-{
-    for (;;) {
-        char *rest;
-        unsigned long len = strtoul(at, &rest, 16);
-        size_t left = (size_t)(end - rest), line_ends = 2 * strlen("\r\n");
-
-        if (rest == at || left < line_ends || len > left - line_ends)
-            return NULL;
-        if (len == 0)
-            return at;
-        at = rest + len + line_ends;
-    }
-}
-
-/* The gRPC status is in a header or else a trailer. The messages between them can contain any
- * bytes. */
-static bool find_grpc_status(const char *response, size_t len, uint32_t *out)
-{
-    const char *last = last_chunk(response + lines_len(response), response + len);
-
-    return find_grpc_in(response, out) || (last && find_grpc_in(last, out));
+    if (!value && r == 0)
+        value = response_parser_trailer(&parser, "grpc-status");
+    if (value)
+        *out = (uint32_t)number_prefix(value);
+    return value != NULL;
 }
 
 /* Without PROBE_ANSWERED, the response is HAProxy's own. */
@@ -110,30 +77,20 @@ static bool is_from_target(const struct probe_config *config, const char *respon
     return !config->backend || strcasestr(response, "\n" PROBE_ANSWERED ":");
 }
 
-static bool find_http_status(const char *response, uint32_t *out)
-{
-    unsigned code;
-
-    if (sscanf(response, "HTTP/%*u.%*u %3u", &code) != 1)
-        return false;
-    *out = code;
-    return true;
-}
-
 bool probe_evaluate(const struct probe_config *config, struct buffer *response, bool is_eof,
                     enum check_result *out, char **out_text)
 {
     const char *text = buffer_text(response);
-    uint32_t code = 0;
+    uint32_t code = (uint32_t)response_status(buffer_bytes(response));
 
     if (!strstr(text, config->backend ? "\r\n\r\n" : "\n") && !is_eof)
         return false;
-    if (!is_from_target(config, text) || !find_http_status(text, &code)) {
+    if (!is_from_target(config, text) || code == 0) {
         *out = CHECK_FAILED;
         *out_text = mem_string("Health checks failed: no HTTP response");
         return true;
     }
-    if (config->is_grpc && !find_grpc_status(text, response->len, &code) && !is_eof)
+    if (config->is_grpc && !find_grpc_status(buffer_bytes(response), &code) && !is_eof)
         return false;
     *out = matcher_has(config->matcher, code) ? CHECK_GOOD : CHECK_MISMATCH;
     *out_text = mem_format("Health checks failed with these codes: [%u]", code);
