@@ -12,6 +12,7 @@
 #include "server/api/ssm/names.h"
 #include "server/base/safe_text.h"
 #include "server/base/timestamp.h"
+#include "server/base/url.h"
 #include "server/base/utf8.h"
 #include "server/cli/client.h"
 #include "server/consensus/members/member.h"

@@ -3,6 +3,7 @@
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
@@ -61,7 +62,7 @@ static const char *uncounted_errors(const json_t *service)
     {
         const char *url = json_string_value(address);
 
-        if (!url || !strstr(url, "://") || text_starts_with(url, "udp"))
+        if (!url || !url_has_scheme(url) || text_starts_with(url, "udp"))
             continue;
         if (!text_starts_with(url, "http"))
             return "counted only in the first response of each plain HTTP/1 connection";

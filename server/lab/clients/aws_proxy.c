@@ -10,6 +10,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/net/channel.h"
 #include "server/net/tls/pem.h"
 #include "server/net/web/proxy.h"

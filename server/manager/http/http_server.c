@@ -29,6 +29,7 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/manager/components/component.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/backups/backups.h"
@@ -305,12 +306,9 @@ static void detach_all(struct api *api)
 /* A client that assumes a proxy sends "http://manager:4510/" (RFC 9112, 3.2.2). */
 static const char *path_of(const char *url)
 {
-    const char *authority = strstr(url, "://");
-
-    if (*url == '/' || !authority)
+    if (*url == '/' || !url_has_scheme(url))
         return url;
-    url = strchr(authority + strlen("://"), '/');
-    return url ? url : "/";
+    return url_path(url) ?: "/";
 }
 
 const char *exchange_uri(const struct http_exchange *exchange)

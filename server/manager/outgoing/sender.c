@@ -11,6 +11,7 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/net/web/curl_library.h"
 #include "server/net/web/proxy.h"
 

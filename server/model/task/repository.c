@@ -2,6 +2,7 @@
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
@@ -44,8 +45,7 @@ const char *repository_problem(const char *location)
 /* Hide what is between "://" and the line's last '@', since a password may contain anything. */
 static void hide_user_info(const char *rest, struct buffer *out)
 {
-    for (const char *scheme; (scheme = strstr(rest, "://"));) {
-        const char *start = scheme + strlen("://");
+    for (const char *start; (start = url_after_scheme(rest));) {
         const char *at = memrchr(start, '@', strcspn(start, "\n"));
 
         buffer_append(out, rest, (size_t)(start - rest));
@@ -58,7 +58,7 @@ static void hide_user_info(const char *rest, struct buffer *out)
 /* Hide the rest of the line from the first '?' in a URL. */
 static char *hide_parameters(const char *text)
 {
-    const char *from = strstr(text, "://");
+    const char *from = url_after_scheme(text);
     const char *end = from ? strchrnul(from, '\n') : NULL;
     const char *at = from ? memchr(from, '?', (size_t)(end - from)) : NULL;
 

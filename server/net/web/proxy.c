@@ -7,8 +7,8 @@
 
 #include "server/base/mem.h"
 #include "server/base/must.h"
-#include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/model/network/cidr.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
@@ -24,29 +24,6 @@
     "fe80::/10,.internal,.local"
 
 /* ---- URLs */
-
-struct url_target url_target_of(const char *url)
-{
-    const char *scheme_end = strstr(url, "://"), *host = scheme_end ? scheme_end + 3 : url;
-    const char *login_end = memrchr(host, '@', strcspn(host, "/?#")), *rest;
-    struct url_target target = {.port = strncasecmp(url, "https:", strlen("https:")) == 0 ? 443
-                                        : strncasecmp(url, "http:", strlen("http:")) == 0 ? 80
-                                                                                          : 0};
-    uint64_t port = 0;
-    bool has_brackets;
-    size_t len;
-
-    host = login_end ? login_end + 1 : host;
-    has_brackets = *host == '[';
-    host += has_brackets;
-    len = strcspn(host, has_brackets ? "]" : ":/?#");
-    snprintf(target.host, sizeof target.host, "%.*s",
-             len > URL_HOST_CHARS ? URL_HOST_CHARS : (int)len, host);
-    rest = host + len + (host[len] == ']');
-    if (*rest == ':')
-        target.port = number_scan(rest + 1, 1, UINT16_MAX, &port) ? (uint16_t)port : 0;
-    return target;
-}
 
 /* Accept every form in which a resolver takes a host for an address, such as "127.1". */
 static bool parse_address(const char *host, struct cidr *out)
@@ -177,7 +154,7 @@ static bool is_proxy_url(const char *url)
     scope(text_free) char *port = mem_format(":%u", target.port);
     scope(text_free) char *port_and_slash = mem_format("%s/", port);
 
-    return text_starts_with(url, "http://") && is_login_encoded(url + strlen("http://")) &&
+    return text_starts_with(url, "http://") && is_login_encoded(url_after_http(url)) &&
            !strpbrk(url, " \t\r\n") && is_host(target.host) && target.port > 0 &&
            (text_ends_with(url, port) || text_ends_with(url, port_and_slash));
 }

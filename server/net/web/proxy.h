@@ -46,14 +46,3 @@ const char *proxy_for(const char *url);
 
 /* Like proxy_for(), but use the environment's variables whoever set them. */
 const char *proxy_of_environment(const char *url);
-
-enum { URL_HOST_CHARS = 255 };
-
-/* Where a URL leads. */
-struct url_target {
-    char host[URL_HOST_CHARS + 1]; /* Without brackets. */
-    uint16_t port; /* 0 if it is invalid, or missing and the scheme is not HTTP's. */
-};
-
-/* Parse "https://user:password@[::1]:8080/path", in which only the host is required. */
-struct url_target url_target_of(const char *url);

@@ -8,8 +8,8 @@
 #include "server/base/err.h"
 #include "server/base/hex.h"
 #include "server/base/mem.h"
+#include "server/base/url.h"
 #include "server/net/response_parser.h"
-#include "server/net/web/proxy.h"
 
 /* Append the header for the URL's percent-encoded USER:PASSWORD, if it has one. */
 static void append_login(struct buffer *out, const char *proxy)
@@ -19,7 +19,7 @@ static void append_login(struct buffer *out, const char *proxy)
 
     if (!end)
         return;
-    for (const char *at = proxy + strlen("http://"); at < end; at++) {
+    for (const char *at = url_after_http(proxy); at < end; at++) {
         const char digits[] = {(char)tolower((uint8_t)at[1]), (char)tolower((uint8_t)at[2]), '\0'};
         uint8_t byte;
 

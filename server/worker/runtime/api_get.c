@@ -5,6 +5,7 @@
 
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/base/url.h"
 #include "server/net/address.h"
 #include "server/net/stream.h"
 
@@ -204,14 +205,14 @@ static void attempt(struct api_get *get)
 
 struct api_get *api_get_start(uv_loop_t *loop, const struct api_get_config *config)
 {
-    const char *host = config->api ? strstr(config->api, "://") : NULL;
+    const char *host = config->api ? url_after_scheme(config->api) : NULL;
     struct api_get *get = mem_new(struct api_get);
 
     get->config = *config;
     get->config.api = get->config.uri = NULL;
     get->started_ms = uv_now(loop);
     get->retry_ms = RETRY_FIRST_MS;
-    if (host && address_parse(host + strlen("://"), &get->to, NULL) >= 0)
+    if (host && address_parse(host, &get->to, NULL) >= 0)
         buffer_append_format(&get->request, "GET %s HTTP/1.0\r\nHost: cais\r\n\r\n", config->uri);
     must_succeed(uv_timer_init(loop, &get->timer));
     get->timer.data = get;

@@ -8,6 +8,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "storage/files/file.h"
 
 enum { DIR_MODE = 0755, FILE_MODE = 0644, FILE_BYTES_MAX = 1 << 16 };
@@ -84,7 +85,7 @@ int aws_data_write_all(const char *dir, const char *url, const char *region)
         "  'regions': {'%s': {}},\n"
         "  'services': {'ec2': {'endpoints': {'%s': {}}},\n"
         "               's3': {'endpoints': {'%s': {}}, 'partitionEndpoint': 'us-east-1'}}}]}\n",
-        url + strlen("http://"), region, region, region);
+        url_after_http(url), region, region, region);
     int r = aws_data_write_rules(dir, url);
 
     return err_up(r < 0 ? r : write_json(dir, "endpoints.json", endpoints));

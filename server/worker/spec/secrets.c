@@ -11,6 +11,7 @@
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/model/arn/arn.h"
 #include "server/model/task/secret.h"
 #include "server/worker/supervisor/root.h"
@@ -233,15 +234,14 @@ char *secret_image_login(const struct secret_sources *sources, const char *image
                          const char *credentials, const char *api, struct image_login *out)
 {
     const Worker__Secret *login = secret_login(sources, image);
-    const char *host = login && api ? strstr(api, "://") : NULL;
+    const char *host = login && api ? url_after_scheme(api) : NULL;
 
     if (credentials) {
         out->identity = mem_format("secret %s", credentials);
         return secret_read_login(sources, credentials, &out->username, &out->password);
     }
     if (host)
-        *out = (struct image_login){mem_string("AWS"), mem_string(login->value),
-                                    mem_string(host + strlen("://")),
+        *out = (struct image_login){mem_string("AWS"), mem_string(login->value), mem_string(host),
                                     mem_format("role %s", login->execution_role)};
     return NULL;
 }

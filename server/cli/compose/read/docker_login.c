@@ -5,6 +5,7 @@
 #include "server/base/base64.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/system/program.h"
 #include "storage/files/file.h"
 
@@ -15,7 +16,7 @@ enum { CONFIG_BYTES_MAX = 1 << 20, HELPER_TIMEOUT_MS = 60000 };
 
 const char *docker_registry_host(struct project *project, const char *name)
 {
-    const char *start = strstr(name, "://") ? strstr(name, "://") + strlen("://") : name,
+    const char *start = url_after_scheme(name) ?: name,
                *host = pool_format(project, "%.*s", (int)strcspn(start, "/"), start);
 
     return text_in_list(host, (const char *[]){"index.docker.io", "registry-1.docker.io", NULL})

@@ -9,6 +9,7 @@
 #include "proto/codec/yaml_json.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/cli/compose/read/read.h"
 #include "server/cli/compose/read/schema.h"
 #include "server/cli/compose/read/variables.h"
@@ -130,7 +131,7 @@ static bool check_chain(struct project *project, const char *origin, const struc
 /* Return the absolute form of a path that the current source names. */
 static const char *local_path(struct project *project, const char *origin, const char *text)
 {
-    if (strstr(text, "://") || text_starts_with(text, "git@"))
+    if (url_has_scheme(text) || text_starts_with(text, "git@"))
         project_error(project, origin, "%.200s must be a local file: download it first", text);
     return path_clean(project,
                       *text == '/' ? text : pool_format(project, "%s/%s", project->dir, text));

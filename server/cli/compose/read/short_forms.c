@@ -6,6 +6,7 @@
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 
 enum { PORT_BYTES = 256 }; /* Roughly the memory of a port in the model. */
 
@@ -202,7 +203,7 @@ json_t *parse_host(struct project *project, const char *origin, const char *text
 
 json_t *parse_context(struct project *project, const char *origin, const char *text)
 {
-    const bool is_remote = strstr(text, "://") || text_starts_with(text, "git@") ||
+    const bool is_remote = url_has_scheme(text) || text_starts_with(text, "git@") ||
                            text_starts_with(text, "github.com/") ||
                            text_starts_with(text, "service:");
 

@@ -5,6 +5,7 @@
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/system/program.h"
 
 enum step { STEP_COPY, STEP_SYNC, STEP_DIGEST, STEP_RENAME, STEP_LIST, STEP_REMOVE, STEP_COUNT };
@@ -54,7 +55,7 @@ const char *backup_target_validate(const char *place)
     if (place[name_len] != ':')
         return "a directory must start with /, and an rclone remote must be NAME:PATH";
     /* An inline remote definition may contain a password, and targets are displayed and logged. */
-    if (name_len == 0 || strcspn(place, ",@") < name_len || strstr(place, "://"))
+    if (name_len == 0 || strcspn(place, ",@") < name_len || url_has_scheme(place))
         return "describe the server as a remote in rclone's configuration (rclone config), and "
                "name it here as NAME:PATH";
     return NULL;

@@ -13,6 +13,7 @@
 #include "server/base/base64.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/base/url.h"
 #include "server/manager/core_loop.h"
 #include "server/net/web/curl_library.h"
 #include "server/net/web/proxy.h"
@@ -78,9 +79,7 @@ static char *read_authorization(const struct receiver_config *config, struct buf
 static char *check(const struct receiver_config *config)
 {
     scope(disk_secret_fini) struct buffer header = {0};
-    const char *url = config->url, *host = strncmp(url, "http://", 7) == 0    ? url + 7
-                                           : strncmp(url, "https://", 8) == 0 ? url + 8
-                                                                              : "";
+    const char *url = config->url, *host = url_after_http(url);
     size_t host_len = strcspn(host, "/?#");
 
     if (host_len == 0 || !is_token(url, strlen(url)))

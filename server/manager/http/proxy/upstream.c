@@ -9,6 +9,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/base/url.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/http/proxy/upstream_internal.h"
 #include "server/net/web/proxy.h"
@@ -206,8 +207,8 @@ static void start_next_serial(struct upstream *upstream)
 /* Log a server's failure once, until it responds again. */
 static void log_failure(struct upstream *upstream, const struct relay *relay, const char *failure)
 {
-    const char *host = strstr(relay->url, "://");
-    size_t len = host ? (size_t)(host - relay->url) + 3 : 0;
+    const char *host = url_after_scheme(relay->url) ?: relay->url;
+    size_t len = (size_t)(host - relay->url) + strcspn(host, "/?");
 
     if (!failure) {
         free(steal(upstream->logged_failure));
@@ -217,7 +218,6 @@ static void log_failure(struct upstream *upstream, const struct relay *relay, co
         return;
     free(upstream->logged_failure);
     upstream->logged_failure = mem_string(failure);
-    len += strcspn(relay->url + len, "/?");
     log_warning("gateway.failed service=%s server=%.*s error=\"%s\"", upstream->config.name,
                 (int)len, relay->url, failure);
 }

@@ -6,6 +6,7 @@
 #include "server/base/base64.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/net/web/fetch.h"
 #include "server/system/disk_secret.h"
 
@@ -39,9 +40,7 @@ static char *read_login(const char *file, char **out)
 
 static bool url_is_valid(const char *url)
 {
-    const char *host = text_starts_with(url, "http://")    ? url + 7
-                       : text_starts_with(url, "https://") ? url + 8
-                                                           : "";
+    const char *host = url_after_http(url);
 
     return *host && !strpbrk(host, "/?#@ ");
 }

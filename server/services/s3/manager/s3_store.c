@@ -12,6 +12,7 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/services/s3/api/api.h"
 #include "server/sigv4/signature.h"
 #include "server/system/disk_secret.h"
@@ -93,7 +94,7 @@ static char *read_keys(struct s3_store *store, const char *file)
 static char *host_of(const char *url)
 {
     static const char *const defaults[][2] = {{"http://", ":80"}, {"https://", ":443"}};
-    const char *host = strstr(url, "://") + strlen("://");
+    const char *host = url_after_http(url);
     size_t len = strlen(host);
 
     for (size_t i = 0; i < sizeof defaults / sizeof *defaults; i++) {
@@ -109,16 +110,12 @@ static char *host_of(const char *url)
 /* Return NULL, or an error message that the caller frees. */
 static char *read_url(struct s3_store *store, const char *url)
 {
-    size_t scheme = text_starts_with(url, "http://")    ? 7
-                    : text_starts_with(url, "https://") ? 8
-                                                        : 0;
-    size_t len = strlen(url);
+    const char *host = url_after_http(url);
+    size_t len = strcspn(host, "/?#@ ");
 
-    while (len > 0 && url[len - 1] == '/')
-        len--;
-    if (scheme == 0 || len <= scheme || strcspn(url + scheme, "/?#@ ") < len - scheme)
+    if (len == 0 || host[len + strspn(host + len, "/")])
         return mem_format("\"%s\" is not a valid store URL, such as http://10.0.0.7:8333", url);
-    store->url = mem_format("%.*s", (int)len, url);
+    store->url = mem_format("%.*s", (int)(host + len - url), url);
     store->host = host_of(store->url);
     return NULL;
 }

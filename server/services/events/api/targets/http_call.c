@@ -5,6 +5,7 @@
 
 #include "server/api/render.h"
 #include "server/base/base64.h"
+#include "server/base/url.h"
 #include "server/services/events/api/json/document.h"
 #include "server/services/events/api/names.h"
 
@@ -57,7 +58,7 @@ static size_t count_dot_segments(const char *url)
 static void put_endpoint(const char *endpoint, const Events__HttpParameters *http,
                          const json_t *event, struct buffer *url)
 {
-    const char *host = strstr(endpoint, "://"), *path = host ? strchr(host + 3, '/') : NULL;
+    const char *path = url_path(endpoint);
     size_t used = 0;
 
     for (const char *at = endpoint; *at; at++) {
