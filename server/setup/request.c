@@ -5,8 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/bom.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
@@ -123,14 +125,19 @@ static void parse_token_file(struct argp_state *state, const char *path)
 {
     FILE *in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
     char line[2 * TOKEN_TEXT];
+    const char *text, *error;
 
     if (!in) {
         argp_error(state, "--token-file %s: %s", path, strerror(errno));
         return;
     }
-    parse_token(state, fgets(line, sizeof line, in) ? line : "");
+    text = fgets(line, sizeof line, in) ? line : "";
     if (in != stdin)
         fclose(in);
+    error = bom_check(text_bytes(text));
+    if (error)
+        argp_error(state, "--token-file %s: %s", path, error);
+    parse_token(state, text);
 }
 
 /* ---- parsing */

@@ -10,6 +10,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "server/base/bom.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
@@ -118,11 +119,13 @@ static char *plain_value(char *text)
 
 const char *settings_split(char *line, char **out_name, char **out_value)
 {
-    static const char mark[] = "\xef\xbb\xbf"; /* A byte order mark, which Windows editors write. */
-    char *name = trim(line + (text_starts_with(line, mark) ? strlen(mark) : 0));
+    const char *error = bom_check(text_bytes(line));
+    char *name = trim(line + bom_length(line));
     char *equals = strchr(name, '=');
 
     *out_name = *out_value = NULL;
+    if (error)
+        return error;
     if (strchr(name, '\r'))
         return "the file has CR line endings: save it with LF or CRLF";
     if (*name == '\0' || *name == '#')

@@ -137,6 +137,7 @@ static const struct {
 } wrong[] = {
     {"zone = a\n\napi-prot = 1\n", ":3: unknown setting \"api-prot\"\n"},
     {"quiet = maybe\n", ":1: quiet must be true or false, not \"maybe\"\n"},
+    {"\xff\xfez", ":1: the file is UTF-16: save it as UTF-8\n"},
     {"# a\rzone = a\r", ":1: the file has CR line endings: save it with LF or CRLF\n"},
     {"quiet\n", ":1: not of the form `name = value`\n"},
 };

@@ -6,15 +6,8 @@
 #include <openssl/pem.h>
 #include <string.h>
 
+#include "server/base/bom.h"
 #include "server/base/must.h"
-
-/* A UTF-8 byte-order mark is skipped. UTF-16 marks are only used to diagnose the file. */
-static const char utf8_mark[] = "\xef\xbb\xbf";
-
-static bool starts_with_text(struct bytes text, const char *prefix)
-{
-    return text.len >= strlen(prefix) && memcmp(text.base, prefix, strlen(prefix)) == 0;
-}
 
 static bool is_blank(char c)
 {
@@ -61,9 +54,9 @@ static const char damaged[] =
 /* Explain why the text has no PEM block. */
 static const char *diagnose_missing_block(struct bytes text)
 {
-    if (starts_with_text(text, "\xff\xfe") || starts_with_text(text, "\xfe\xff"))
+    if (bom_check(text))
         return "is UTF-16, which some Windows programs use for text: save it as UTF-8";
-    if (starts_with_text(text, "\x30"))
+    if (text.len > 0 && *(const uint8_t *)text.base == 0x30)
         return "is not PEM but binary (DER or PKCS #12): convert it with openssl x509, pkey or "
                "pkcs12";
     return text.len > 0 && memmem(text.base, text.len, "-----BEGIN ", 11)
@@ -98,8 +91,7 @@ const char *pem_blocks_read(struct bytes text, struct pem_blocks *out)
     BIO *bio;
 
     out->count = 0;
-    if (starts_with_text(text, utf8_mark))
-        text = (struct bytes){(const char *)text.base + 3, text.len - 3};
+    text = bom_skip(text);
     /* Preallocate, so that no reallocation leaves a copy of a key behind. */
     buffer_extend(&lines, 2 * text.len + 1);
     buffer_clear(&lines);

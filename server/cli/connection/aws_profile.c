@@ -8,12 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/bom.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "storage/files/file.h"
 
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define NO_BREAK_SPACE  "\xc2\xa0"
+#define NO_BREAK_SPACE "\xc2\xa0"
 
 /* Settings with which a profile gets its key indirectly. */
 static const char *const indirect[] = {"role_arn", "credential_process", "sso_session",
@@ -156,7 +156,6 @@ static void parse_line(struct search *search, char *line, struct aws_profile *fo
 static void parse_lines(struct search *search, const char *path, FILE *in,
                         struct aws_profile *found)
 {
-    const size_t mark = strlen(BYTE_ORDER_MARK);
     char *line = NULL;
     size_t size = 0;
     ssize_t len;
@@ -164,9 +163,9 @@ static void parse_lines(struct search *search, const char *path, FILE *in,
     search->is_inside = false;
     while (!search->unreadable && (len = getline(&line, &size, in)) >= 0) {
         if (memchr(line, '\0', (size_t)len))
-            search->unreadable = mem_format("%s is not UTF-8: save it in that encoding", path);
+            search->unreadable = mem_format("%s is UTF-16 or binary: save it as UTF-8", path);
         else
-            parse_line(search, line + (strncmp(line, BYTE_ORDER_MARK, mark) ? 0 : mark), found);
+            parse_line(search, line + bom_length(line), found);
     }
     if (ferror(in) && !search->unreadable)
         search->unreadable = mem_format("%s: %s", path, strerror(errno));

@@ -7,6 +7,7 @@
 
 #include "proto/codec/unpacking.h"
 #include "proto/level/level.h"
+#include "server/base/bom.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
@@ -208,14 +209,17 @@ static char *read_token(struct join *join)
     const char *path = join->options->token_file;
     char text[TOKEN_TEXT + 1];
     char reason_text[REASON_BYTES];
+    const char *error;
     ssize_t len;
 
     if (!path)
         return mem_string(join->options->token);
     len = file_read_text(path, text, sizeof text);
-    snprintf(reason_text, sizeof reason_text, "--token-file %.300s: %s", path,
-             len < 0 ? strerror((int)-len) : "it is empty");
-    if (len <= 0) {
+    error = len < 0    ? strerror((int)-len)
+            : len == 0 ? "it is empty"
+                       : bom_check((struct bytes){text, (size_t)len});
+    if (error) {
+        snprintf(reason_text, sizeof reason_text, "--token-file %.300s: %s", path, error);
         retry(join, reason_text, RETRY_FILE_MS);
         return NULL;
     }

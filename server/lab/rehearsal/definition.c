@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "server/base/bom.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
@@ -27,8 +28,6 @@ enum {
     SAMPLE_MAPPED_MIB = 768, /* A thread maps 1.25 MiB, and a sample has up to 400. */
     PROGRAM_MIB = 256,
 };
-
-#define BOM "\xef\xbb\xbf"
 
 /* As in docs/samples/web.json. */
 static const char web_command[] =
@@ -274,16 +273,12 @@ static char *parse(const char *path, json_t **out)
 {
     scope(buffer_fini) struct buffer content = {0};
     int r = file_read(path, FILE_BYTES_MAX, &content);
-    const char *text = buffer_text(&content);
+    const char *problem = r < 0 ? strerror(-r) : bom_remove(&content);
     json_error_t error;
-    size_t skipped;
 
-    if (r < 0)
-        return mem_string(strerror(-r));
-    if (strncmp(text, "\xff\xfe", 2) == 0 || strncmp(text, "\xfe\xff", 2) == 0)
-        return mem_string("the file is UTF-16; save it as UTF-8");
-    skipped = text_starts_with(text, BOM) ? strlen(BOM) : 0;
-    *out = json_loadb(text + skipped, content.len - skipped, 0, &error);
+    if (problem)
+        return mem_string(problem);
+    *out = json_loadb(buffer_text(&content), content.len, 0, &error);
     return *out ? NULL : mem_format("line %d is not JSON: %s", error.line, error.text);
 }
 

@@ -5,14 +5,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "server/base/bom.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
-#include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/lab/rehearsal/definition.h"
 #include "storage/files/file.h"
-
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 enum { DESCRIPTION_BYTES_MAX = 1000 };
 
@@ -24,11 +22,13 @@ static bool refuse(const struct playlist *playlist, const char *path, const char
 
 /* ---- files */
 
-static int read_text(const char *path, struct buffer *out)
+/* Return NULL, or an error message. */
+static const char *read_text(const char *path, struct buffer *out)
 {
     int r = file_read(path, SCENARIO_BYTES_MAX, out);
+    const char *error = r < 0 ? strerror(-r) : bom_remove(out);
 
-    return r == 0 && memchr(out->base, '\0', out->len) ? -EILSEQ : r;
+    return !error && strlen(buffer_text(out)) < out->len ? "not a UTF-8 text file" : error;
 }
 
 /* Return the leading comment lines joined into one, or NULL if there are none. The caller frees the
@@ -68,8 +68,6 @@ static bool add_text(struct playlist *playlist, const char *path, const struct s
     scope(scenario_free) struct scenario *scenario = NULL;
     scope(text_free) char *problem = NULL;
 
-    if (text_starts_with(text, BYTE_ORDER_MARK))
-        text += strlen(BYTE_ORDER_MARK);
     problem = scenario_read(text, playlist->options, playlist->lab_is_running, &scenario);
     if (!problem && !playlist->lab_is_running)
         problem = scenario_check_services(scenario);
@@ -87,7 +85,7 @@ static bool add_file(struct playlist *playlist, const char *path)
 {
     scope(buffer_fini) struct buffer text = {0};
     struct stat file;
-    int r;
+    const char *error;
 
     if (stat(path, &file) < 0)
         return refuse(playlist, path, strerror(errno));
@@ -98,9 +96,9 @@ static bool add_file(struct playlist *playlist, const char *path)
                    PLAYLIST_MAX);
         return false;
     }
-    r = read_text(path, &text);
-    if (r < 0)
-        return refuse(playlist, path, r == -EILSEQ ? "not a UTF-8 text file" : strerror(-r));
+    error = read_text(path, &text);
+    if (error)
+        return refuse(playlist, path, error);
     return add_text(playlist, path, &file, buffer_text(&text));
 }
 

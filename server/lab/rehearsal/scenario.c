@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/bom.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
-#include "server/base/text.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/faults/tokenizer.h"
 #include "server/lab/network/nodes/faults.h"
@@ -15,8 +15,6 @@
 #include "server/model/task/aws_times.h"
 
 enum { DELAY_MAX_MS = 60000 };
-
-#define BOM "\xef\xbb\xbf"
 
 /* ---- the lab's options */
 
@@ -484,7 +482,7 @@ static void check_visible(struct words *words, const char *text)
         {"\xc2\xa0", "a no-break space; use a plain space"},
         {"\xe2\x80\xaf", "a no-break space; use a plain space"},
         {"\xe2\x80\x8b", "a zero-width space (U+200B); retype the line"},
-        {BOM, "an invisible byte order mark (U+FEFF); retype the line"},
+        {BOM_UTF8, "an invisible byte order mark (U+FEFF); retype the line"},
         {"\033", "a terminal escape sequence; retype the line"},
     };
 
@@ -522,7 +520,7 @@ static size_t read_statement(struct reading *reading, const char *from)
 
 static void read_all(struct reading *reading, const char *text)
 {
-    const char *at = text_starts_with(text, BOM) ? text + strlen(BOM) : text;
+    const char *at = text + bom_length(text);
 
     reading->words.line = 1;
     while (*at && !reading->words.problem) {

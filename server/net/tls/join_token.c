@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/base/bom.h"
 #include "server/base/hex.h"
 #include "server/base/must.h"
 
@@ -60,10 +61,9 @@ int token_parse(const char *text, struct token *out)
 char *token_trim(char *text)
 {
     static const char blanks[] = " \t\r\n";
-    const char *word = text;
+    const char *word = text + bom_length(text);
     size_t len;
 
-    skip_prefix(&word, "\xef\xbb\xbf"); /* A byte order mark, which Windows editors write. */
     word += strspn(word, blanks);
     len = strcspn(word, blanks);
     memmove(text, word, len);

@@ -134,7 +134,7 @@ static void on_fetched(void *context, struct bytes body, const char *problem)
     if (!problem && body.len > FILE_MAX_BYTES)
         problem = "it is too large: the limit is 256 KiB";
     else if (!problem && body.len && memchr(body.base, '\0', body.len))
-        problem = "it is not a text file";
+        problem = "it is UTF-16 or binary: save it as UTF-8";
     if (problem)
         message_set_text(&file->problem, mem_string(problem));
     message_set_text(&file->link, mem_string(""));

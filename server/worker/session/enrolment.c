@@ -6,10 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "server/base/bom.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/rng.h"
+#include "server/base/text.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"
 #include "server/net/tls/pem.h"
@@ -55,8 +57,7 @@ static const char *read_token_file(const char *path, char out[TOKEN_TEXT])
 
     if (len < 0)
         return strerror((int)-len);
-    token_trim(out);
-    return len == 0 ? "it is empty" : NULL;
+    return len == 0 ? "it is empty" : bom_check(text_bytes(token_trim(out)));
 }
 
 /* Sets token_text and token. Returns NULL, or why there is no token. */

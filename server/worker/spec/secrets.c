@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "server/base/bom.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -49,25 +50,14 @@ static int open_file(const char *dir, const char *name)
     return -EINVAL;
 }
 
-/* Windows editors write a byte order mark. */
-static void drop_byte_order_mark(struct buffer *text)
-{
-    static const char mark[] = {'\xef', '\xbb', '\xbf'};
-
-    if (text->len >= sizeof mark && memcmp(text->base, mark, sizeof mark) == 0)
-        buffer_consume(text, sizeof mark);
-}
-
 /* Append the file's text to *out. Returns 0 or -errno. */
 static int read_text(const char *dir, const char *name, size_t max_bytes, struct buffer *out)
 {
     scope(file_close) int fd = open_file(dir, name);
     int r = fd < 0 ? fd : file_read_fd(fd, max_bytes, out);
 
-    if (r == 0 && out->len && memchr(out->base, '\0', out->len))
+    if (r == 0 && (bom_remove(out) || (out->len && memchr(out->base, '\0', out->len))))
         r = -EILSEQ;
-    if (r == 0)
-        drop_byte_order_mark(out);
     return r;
 }
 
@@ -82,7 +72,7 @@ static char *describe_error(const char *what, const char *name, const char *flag
     case -EFBIG:
         return mem_format("%s %s: its file is too large", what, name);
     case -EILSEQ:
-        return mem_format("%s %s: its file is not a text file", what, name);
+        return mem_format("%s %s: its file is UTF-16 or binary: save it as UTF-8", what, name);
     case -EINVAL:
         return mem_format("%s %s: not a regular file in the worker's %s directory", what, name,
                           flag);
@@ -324,8 +314,7 @@ char *object_read(const struct secret_sources *sources, const char *dir, const c
     if (given && is_no_file(r)) {
         if (*given->problem)
             return mem_format("%s %s: %s", what, name, given->problem);
-        buffer_append_text(&text, given->value);
-        drop_byte_order_mark(&text);
+        buffer_append_text(&text, given->value + bom_length(given->value));
     } else if (!dir) {
         return mem_format("%s %s: this worker has no --environment-files directory, and the "
                           "managers have no object store (cais manager --s3)",

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "server/base/base64.h"
+#include "server/base/bom.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/base/url.h"
@@ -100,16 +101,16 @@ static json_t *read_config(struct project *project, const char *path, const char
 {
     scope(buffer_fini) struct buffer text = {0};
     int r = file_read(path, CONFIG_BYTES_MAX, &text);
+    const char *error = r < 0 ? strerror(-r) : bom_remove(&text);
     json_t *config = pool_keep(project, json_loads(buffer_text(&text), 0, NULL));
     const char *helper =
         json_string_value(member_for(project, value_at(config, "credHelpers"), host));
 
     if (r == -ENOENT || (r == 0 && text.len == 0))
         return NULL;
-    if (r < 0 || !config)
-        return unusable(
-            project, host,
-            pool_format(project, "%s: %s", path, r < 0 ? strerror(-r) : "invalid JSON"));
+    if (error || !config)
+        return unusable(project, host,
+                        pool_format(project, "%s: %s", path, error ?: "invalid JSON"));
     if (!helper)
         helper = text_of(config, "credsStore");
     return *helper

@@ -2,13 +2,13 @@
 
 #include <ctype.h>
 
+#include "server/base/bom.h"
 #include "server/base/text.h"
 #include "server/base/utf8.h"
 #include "storage/files/file.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 #define BLANKS     " \t\v\f"
-#define BOM        "\xef\xbb\xbf"
 
 enum { NESTING_MAX = 16, FILE_BYTES_MAX = 1 << 20, VARIABLE_BYTES = 64 };
 
@@ -180,7 +180,7 @@ void variables_parse(struct project *project, const char *path, const char *text
     const char *at, *counted;
     size_t line = 1;
 
-    for (at = text + (text_starts_with(text, BOM) ? strlen(BOM) : 0); *at; at++)
+    for (at = text + bom_length(text); *at; at++)
         if (!text_starts_with(at, "\r\n"))
             buffer_append(&lines, *at == '\r' ? "\n" : at, 1);
     at = counted = buffer_text(&lines);
@@ -199,9 +199,10 @@ void variables_read(struct project *project, const char *origin, const char *pat
 {
     scope(buffer_fini) struct buffer text = {0};
     int r = project_expand(project, origin, 0) ? file_read(path, FILE_BYTES_MAX, &text) : 0;
+    const char *error = r < 0 ? strerror(-r) : bom_check(buffer_bytes(&text));
 
-    if (r < 0)
-        project_error(project, origin, "cannot read %s: %s", path, strerror(-r));
+    if (error)
+        project_error(project, origin, "cannot read %s: %s", path, error);
     else if (utf8_length(buffer_text(&text)) != text.len)
         project_error(project, origin, "%s must be saved as UTF-8", path);
     else if (project_expand(project, origin, text.len))

@@ -55,7 +55,7 @@ static char *read_authorization(const struct receiver_config *config, struct buf
 {
     scope(disk_secret_fini) struct buffer secret = {0};
     const char *file = config->token ? config->token : config->login, *line;
-    char *error = file ? disk_secret_read(file, NULL, &secret) : NULL;
+    char *error = file ? disk_secret_read_text(file, &secret) : NULL;
     size_t len;
 
     if (!file || error)

@@ -10,6 +10,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/yaml_json.h"
 #include "server/api/render.h"
+#include "server/base/bom.h"
 
 enum { PROBLEM_CHARS = 300 };
 
@@ -307,11 +308,9 @@ static void parse_file(struct parser *parser, const json_t *file)
 /* Try JSON first, since its tabs and escapes are not always valid YAML. */
 static json_t *parse_document(struct bytes text, char **out_problem)
 {
-    static const char bom[] = "\xef\xbb\xbf"; /* UTF-8 byte-order mark, as written on Windows. */
     json_t *json;
 
-    if (text.len >= 3 && memcmp(text.base, bom, 3) == 0)
-        text = (struct bytes){(const char *)text.base + 3, text.len - 3};
+    text = bom_skip(text);
     json = json_loadb(text.base, text.len, 0, NULL);
     return json ? json : yaml_read(text, out_problem);
 }

@@ -24,7 +24,7 @@ static char *read_login(const char *file, char **out)
 {
     scope(disk_secret_fini) struct buffer text = {0};
     scope(buffer_fini) struct buffer encoded = {0};
-    char *error = disk_secret_read(file, NULL, &text);
+    char *error = disk_secret_read_text(file, &text);
     size_t len;
 
     if (error)

@@ -71,7 +71,7 @@ static void parse_line(struct s3_store *store, const char *line, size_t len)
 static char *read_keys(struct s3_store *store, const char *file)
 {
     scope(disk_secret_fini) struct buffer text = {0};
-    char *error = disk_secret_read(file, NULL, &text);
+    char *error = disk_secret_read_text(file, &text);
 
     if (error)
         return error;

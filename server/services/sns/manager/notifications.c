@@ -9,9 +9,11 @@
 
 #include "proto/codec/message.h"
 #include "server/api/operation.h"
+#include "server/base/bom.h"
 #include "server/base/err.h"
 #include "server/base/hex.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/prometheus/exposition.h"
 #include "server/manager/outgoing/sender.h"
@@ -407,6 +409,7 @@ static char *read_login(const char *path, char **out)
     char line[LOGIN_BYTES] = "";
     struct stat stat;
     FILE *file = fopen(path, "re");
+    const char *error;
 
     if (!file || fstat(fileno(file), &stat) != 0 || !fgets(line, sizeof line, file)) {
         if (file)
@@ -417,9 +420,12 @@ static char *read_login(const char *path, char **out)
     if (stat.st_mode & (S_IRWXG | S_IRWXO))
         return describe_open_login(path);
     line[strcspn(line, "\r\n")] = '\0';
+    error = bom_check(text_bytes(line));
+    if (error)
+        return mem_format("--smtp-login: %s: %s", path, error);
     if (!strchr(line, ':'))
         return mem_format("--smtp-login: %s must contain USER:PASSWORD", path);
-    *out = mem_string(line);
+    *out = mem_string(line + bom_length(line));
     explicit_bzero(line, sizeof line);
     return NULL;
 }
