@@ -40,6 +40,10 @@ function(needs_of file out)
         foreach(line ${includes})
             if(line MATCHES "\"server/services/[a-z0-9]+/([a-z]+)/")
                 list(APPEND needs ${CMAKE_MATCH_1}) # The half: api or manager.
+            elseif(line MATCHES "\"server/migrations/state/")
+                list(APPEND needs api)
+            elseif(line MATCHES "\"server/migrations/([a-z]+)/")
+                list(APPEND needs ${CMAKE_MATCH_1})
             elseif(line MATCHES "\"server/(base|model|cron|sigv4|linearizability)/")
                 continue() # Every program has these.
             elseif(line MATCHES "\"server/([a-z_]+)/")
