@@ -1,5 +1,6 @@
 """The state, backups and programs of released versions."""
 import json
+import lzma
 import os
 import shutil
 import subprocess
@@ -30,6 +31,10 @@ def tool(name, *words, **environment):
                           stderr=subprocess.PIPE, text=True, timeout=600 * harness.SLOWDOWN, env={**os.environ, **environment})
 
 
+def load(record):
+    return json.loads(lzma.decompress(record.read_bytes()))
+
+
 def program(version):
     """The `cais` of a released version."""
     done = subprocess.run([TOOLS / "build", harness.CAIS.parent.parent / "released", version], stdin=subprocess.DEVNULL,
@@ -53,12 +58,12 @@ class State(managers.Managers):
         self.more = ["--worker-lost-ms", 3600000]  # Its workers are gone, but their tasks must stay.
         self.ahead_s = told["recorded"] - int(time.time())
         self.clock = {"LD_PRELOAD": str(harness.CAIS.parent / "tests" / "libcrash_clock.so"), "CAIS_CLOCK_AHEAD_S": str(self.ahead_s)}
-        self.requests = release / "expected.json"
+        self.requests = release / "expected.json.xz"
         self.differences = [release / "differences.txt"]
         self.environment = {"m1": self.clock, "m2": self.clock}
 
     def unpack(self):
-        with tarfile.open(self.release / "k1.tar.gz") as archive:
+        with tarfile.open(next(self.release.glob("k1.tar.*"))) as archive:
             archive.extractall(self.path)
         (self.path / "k1").rename(self.path / "m1")
 
@@ -116,4 +121,4 @@ class State(managers.Managers):
 
     def compare(self, record):
         (self.path / "now.json").write_text(record)
-        return tool("compare.py", self.release / "expected.json", self.path / "now.json", *self.differences)
+        return tool("compare.py", self.release / "expected.json.xz", self.path / "now.json", *self.differences)

@@ -77,7 +77,7 @@ def test_work_that_was_left_unfinished_is_finished(state):
 
 
 def test_a_loss_is_noticed(release, state):
-    answers = json.loads((release / "expected.json").read_text())
+    answers = released.load(release / "expected.json.xz")
     lost = next(request for request in answers if request.startswith("ecs.DescribeTaskDefinition "))
     del answers[lost]["taskDefinition"]["containerDefinitions"][0]["image"]
     del answers["ecs.ListClusters {}"]["clusterArns"][0]
@@ -87,6 +87,6 @@ def test_a_loss_is_noticed(release, state):
         assert f"\n{member}" in f"\n{compared.stdout}"
 
 
-def test_every_command_and_flag_is_still_there(release):
+def test_every_command_and_flag_is_still_there():
     there = set(released.tool("flags.py", harness.CAIS).stdout.splitlines())
-    assert not set((release / "flags.txt").read_text().splitlines()) - there
+    assert not set((released.TOOLS / "flags.txt").read_text().splitlines()) - there

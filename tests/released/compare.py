@@ -10,9 +10,10 @@ differences whose request or earlier value contains TEXT.
 import collections
 import fnmatch
 import json
+import lzma
 import pathlib
 import sys
-from typing import Any, Iterator, NamedTuple
+from typing import Any, Iterator, NamedTuple, Union
 
 SHOWN = 300
 
@@ -41,6 +42,11 @@ class Row(NamedTuple):
         operations, _, text = self.operation.partition(":")
         return (fnmatch.fnmatchcase(operation, operations) and text in f"{difference.request} {difference.was}"
                 and any(fnmatch.fnmatchcase(difference.member, pattern) for pattern in (self.member, f"{self.member}.*")))
+
+
+def load(record: Union[str, pathlib.Path]) -> dict[str, Any]:
+    data = pathlib.Path(record).read_bytes()
+    return json.loads(lzma.decompress(data) if str(record).endswith(".xz") else data)
 
 
 def rows(text: str) -> list[Row]:
@@ -84,7 +90,7 @@ def shown(value: Any) -> str:
 
 
 def main(before: str, now: str, *intended: str) -> int:
-    records = [json.loads(pathlib.Path(each).read_text()) for each in (before, now)]
+    records = [load(each) for each in (before, now)]
     found = unexpected(*records, [row for each in intended for row in rows(pathlib.Path(each).read_text())])
     for (operation, member), each in found.items():
         print(f"{operation} {member or '*'}: in {len(each)} places, first in {each[0].request.partition(' ')[2]}")

@@ -4,7 +4,7 @@
 Usage: record.py RECORD CLUSTER URL CAIS DIR. CLUSTER is a cluster.json, with the access keys. DIR is the directory of
 the manager at URL, for the commands of the program CAIS. CAIS_CLOCK_AHEAD_S is how far that manager's clock is ahead.
 
-A record is a JSON object that maps requests to responses. Requests are written like this:
+A record is a JSON object that maps requests to responses, compressed if its name ends in .xz. Requests are written like this:
 
     ecs.ListTasks {"cluster": "default"}       JSON protocols: the body
     iam.GetUser {"UserName": "ann"}            query protocols: the form
@@ -38,6 +38,8 @@ from xml.etree import ElementTree
 import botocore.auth
 import botocore.awsrequest
 import botocore.credentials
+
+from compare import load
 
 TARGETS = {
     "acm": "CertificateManager",
@@ -196,7 +198,7 @@ class Client:
 
 def main(record: str, cluster: str, url: str, program: str, directory: str) -> None:
     client = Client(cluster, url, program, directory, int(os.environ.get("CAIS_CLOCK_AHEAD_S", 0)))
-    requests = json.loads(pathlib.Path(record).read_text())
+    requests = load(record)
     answers = {request: client.answer(request) for request in requests if not request.startswith("s3.")}
     if len(answers) < len(requests):
         with client.empty_store():
