@@ -105,8 +105,7 @@ static void hide_fargate_machines(const struct view *view, uint32_t pool,
     if (result->reason == PLACE_POOL) {
         result->reason = PLACE_NO_FARGATE;
         result->missing = view->pools[pool];
-    } else if (result->reason != PLACE_VERSION && result->reason != PLACE_ATTRIBUTE &&
-               result->reason != PLACE_MEMBER_OF) {
+    } else if (result->reason != PLACE_ATTRIBUTE && result->reason != PLACE_MEMBER_OF) {
         result->reason = PLACE_CAPACITY;
     }
 }

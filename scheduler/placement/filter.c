@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "proto/level/agent_version.h"
-
 static bool ports_taken(const struct worker *worker, const struct need *need)
 {
     return port_set_intersects(&need->ports, &worker->ports_used) ||
@@ -68,8 +66,6 @@ static uint32_t count_group_tasks(const struct place_group *group, const struct 
 static enum place_reason check_attributes(const struct view *view, const struct rules *rules,
                                           const struct worker *worker)
 {
-    if (rules->stateful && !agent_is_stateful(worker->version))
-        return PLACE_VERSION;
     if (rules->platform && !expression_allows(view, rules->platform, worker))
         return PLACE_ATTRIBUTE;
     for (size_t i = 0; i < rules->member_count; i++)

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/level/agent_version.h"
 #include "scheduler/placement/capacity_split.h"
 #include "scheduler/placement/filter.h"
 #include "scheduler/placement/home.h"
@@ -31,7 +30,6 @@ static const char *const reason_names[] = {
     [PLACE_CAPACITY] = no_capacity,
     [PLACE_INACTIVE] = "NO ACTIVE INSTANCES",
     [PLACE_AGENT] = "AGENT",
-    [PLACE_VERSION] = "AGENT",
     [PLACE_ATTRIBUTE] = "ATTRIBUTE",
     [PLACE_MEMBER_OF] = "MemberOf placement constraint unsatisfied.",
     [PLACE_VOLUME_POOL] = "VOLUME",
@@ -164,13 +162,8 @@ char *place_hint_text(enum place_reason reason, const char *missing)
                           "FARGATE serve every cluster.");
     case PLACE_NO_FARGATE:
         return mem_string("A lab has some unless --workers or --capacity-providers say otherwise.");
-    case PLACE_VERSION:
-        return mem_string("The tags cais:members and cais:exclusive need workers of "
-                          "version " AGENT_STATEFUL_RELEASE " or newer: upgrade them.");
     case PLACE_VOLUME_POOL:
-        return mem_string(
-            "A volume in the pool needs workers with the setting file-system-pool, of "
-            "version " AGENT_POOL_RELEASE " or newer.");
+        return mem_string("A volume in the pool needs workers with the setting file-system-pool.");
     case PLACE_VOLUME:
         return mem_string("See `cais volumes list`, and delete it with `cais volumes remove`.");
     case PLACE_ATTRIBUTE:

@@ -56,7 +56,6 @@ enum place_reason {
     PLACE_CAPACITY,    /* Fargate has no capacity; its machines are not named. */
     PLACE_INACTIVE,    /* No worker is ACTIVE. */
     PLACE_AGENT,       /* No such worker is connected. */
-    PLACE_VERSION,     /* No such worker's agent supports members and leases. */
     PLACE_ATTRIBUTE,   /* No worker has the attributes that the task definition requires. */
     PLACE_MEMBER_OF,   /* A memberOf constraint excludes the rest. */
     PLACE_VOLUME_POOL, /* The rest cannot use a volume that is in the file system pool. */

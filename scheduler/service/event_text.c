@@ -21,8 +21,6 @@ static char *describe_mismatch(const struct place_result *result)
         return mem_string("lacks the file system pool that has a volume of your task");
     case PLACE_VOLUME:
         return mem_string("has an old copy of a volume of your task");
-    case PLACE_VERSION:
-        return mem_string("has an agent that is too old for your service");
     case PLACE_ATTRIBUTE:
         return mem_string("is missing an attribute required by your task");
     default:

@@ -29,7 +29,6 @@ void rules_set(struct view *view, struct rules *rules, const struct view_rules *
     rules->platform = exchange(view, rules->platform, to->platform);
     rules->subnets = exchange(view, rules->subnets, to->subnets);
     rules->distinct = to->distinct;
-    rules->stateful = to->stateful;
     order_fini(&rules->order);
     order_init(&rules->order, to->strategies, to->strategy_count);
 }

@@ -9,7 +9,6 @@
 /* All zeroes is empty: call rules_set(). */
 struct rules {
     bool distinct;               /* distinctInstance: one task of the group on a worker. */
-    bool stateful;               /* Needs an agent that supports members and leases. */
     struct expression *platform; /* What the task definition requires of a worker; NULL: nothing. */
     struct expression *subnets;  /* Only explains failures: other rules imply it. May be NULL. */
     struct expression **members; /* memberOf: all must allow the worker. */

@@ -96,7 +96,6 @@ struct view_strategy {
  * ECS's default order. */
 struct view_rules {
     bool distinct;              /* distinctInstance: one task of the group on a worker. */
-    bool stateful;              /* Needs an agent that supports members and leases. */
     const char *platform;       /* What the task definition requires of a worker; NULL: nothing. */
     const char *subnets;        /* Only explains failures: other rules imply it. May be NULL. */
     const char *const *members; /* memberOf. */

@@ -28,10 +28,6 @@
 #include "server/policy/policy.h"
 #include "storage/env/env.h"
 
-/* From this level on, apply also evaluates all condition keys and denies on unsupported ones, and
- * trust policies follow their users and roles. */
-#define LEVEL_STRICT_POLICIES 3u
-
 struct operation;
 
 struct access_need {

@@ -50,9 +50,9 @@ enum operation_reach {
  * counts the requests already executed for this call. Outcomes: enum render_outcome. */
 typedef int operation_composer(struct render *render, unsigned step, ProtobufCMessage **out);
 
-/* Return NULL if a cluster at `level` can evaluate the request's policy, or else a problem that the
+/* Return NULL if the request's policy can be evaluated, or else a problem that the
  * caller frees. */
-typedef Command__Problem *policy_checker(const ProtobufCMessage *request, uint32_t level);
+typedef Command__Problem *policy_checker(const ProtobufCMessage *request);
 
 struct operation {
     const struct api_definition *api;

@@ -97,25 +97,6 @@ static int inspect_state(const struct manager *manager, struct buffer *out)
     return err_up(r);
 }
 
-/* Below LEVEL_SETTINGS, all values come from flags. They are not shown, because URLs may be secret.
- */
-static void inspect_flags(const struct manager_options *options, Operator__Inspection *inspection)
-{
-    static const struct finding_kind kind = {
-        SEVERITY_RISK, CHECK_UPGRADE,
-        "Add --isolated to `cais restore` in restore tests (docs/reference/settings.md)."};
-    scope(buffer_fini) struct buffer names = {0};
-
-    for (size_t i = 0; i < setting_count; i++)
-        if (options->values[i] && setting_catalog[i].kind != SETTING_FLAG_ONLY)
-            buffer_append_format(&names, " --%s", setting_catalog[i].name);
-    if (names.len > 0)
-        inspection_add(inspection, &kind, NULL,
-                       "after the upgrade, new managers and restored clusters inherit those of "
-                       "these flags that all managers have:%s",
-                       buffer_text(&names));
-}
-
 static void inspect_access(const struct manager *manager, Operator__Inspection *inspection)
 {
     static const struct finding_kind lab = {
@@ -246,8 +227,6 @@ static int inspect_own_machine(const struct manager *manager, struct buffer *out
     inspect_audit_trail(manager, inspection);
     inspect_scraping(manager, inspection);
     core_status(manager->core, &status);
-    if (status.level < LEVEL_SETTINGS)
-        inspect_flags(settings_sync_options(manager->settings), inspection);
     SET(inspection, knows_leader, status.leader != 0);
     peer_query_pack(&inspection->base, out);
     return 0;

@@ -184,7 +184,6 @@ static bool parse_tests(struct policy_parser *parser, const char *name, json_t *
         struct condition *condition = &items[(*count)++];
 
         *condition = shape;
-        parser->needs_level_3 |= !key_is_known(key) || strcasecmp(key, "s3:TlsVersion") == 0;
         /* The default policy of a topic has this older name. */
         condition->key = strcasecmp(key, "aws:SourceOwner") == 0 ? "aws:SourceAccount"
                                                                  : policy_parser_copy(parser, key);

@@ -70,9 +70,6 @@
 /* A policy for a service or feature that Cais lacks. AWS's document must have no Deny. */
 #define INERT(path, name) AT(path, name, MANAGED_POLICY_INERT, ALLOW(LIST("none:None")))
 
-/* The first rows are those that managers below level 3 have. */
-enum { LEVEL_2_POLICIES = 35 };
-
 static const struct managed_policy policies[] = {
     AT("/", "AWSCertificateManagerFullAccess", "Everything in ACM", ALLOW(LIST("acm:*"))),
     AT("/", "AWSCloudMapFullAccess", "Everything in Cloud Map",
@@ -610,11 +607,4 @@ const struct managed_policy *managed_policy_find(const char *arn)
         if (strcmp(policies[i].arn, arn) == 0)
             return &policies[i];
     return NULL;
-}
-
-bool managed_policy_needs_level_3(const char *arn)
-{
-    const struct managed_policy *policy = arn ? managed_policy_find(arn) : NULL;
-
-    return policy && policy >= policies + LEVEL_2_POLICIES;
 }

@@ -28,6 +28,3 @@ const struct managed_policy *managed_policy_at(size_t index);
 
 /* Return NULL if no policy has this ARN. */
 const struct managed_policy *managed_policy_find(const char *arn);
-
-/* Return whether this is a built-in policy that older managers lack. `arn` may be NULL. */
-bool managed_policy_needs_level_3(const char *arn);

@@ -64,8 +64,6 @@ const char *policy_unsupported_key(const struct policy *policy, bool in_deny_onl
  */
 char *policy_refusal(const struct policy *policy);
 
-/* Return whether managers below level 3 cannot parse the document. */
-bool policy_needs_level_3(const struct policy *policy);
 /* Return whether a resource's policy allows something to everybody. */
 bool policy_is_public(const struct policy *policy);
 
@@ -101,7 +99,8 @@ struct policy_request {
     const char *resource; /* An ARN, or "*" for actions without a resource. */
     const struct policy_key *keys;
     size_t key_count;
-    /* Treat an unsupported key as absent, even in a Deny. Used by apply below level 3. */
+    /* Treat an unsupported key as absent, even in a Deny. Apply does so before
+     * LEVEL_STRICT_POLICIES. */
     bool lenient;
     /* Keys that fail closed in this request, like unsupported ones. Ends with NULL; may be NULL. */
     const char *const *unknown_keys;

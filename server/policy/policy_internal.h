@@ -29,7 +29,6 @@ struct policy {
     struct arena arena; /* Owns everything below. */
     enum policy_kind kind;
     size_t chars;
-    bool needs_level_3;
     const struct statement *statements;
     size_t count;
 };

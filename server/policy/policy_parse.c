@@ -299,7 +299,6 @@ static int parse_with(struct policy_parser parser, struct bytes text, struct pol
         *out_error = parser.error;
         return POLICY_MALFORMED;
     }
-    policy->needs_level_3 = parser.needs_level_3;
     *out = steal(policy);
     return 0;
 }
@@ -363,11 +362,6 @@ char *policy_refusal(const struct policy *policy)
                             "Remove it; docs/reference/policies.md lists the supported keys.",
                             variable ? "variable" : "condition key", key)
                : NULL;
-}
-
-bool policy_needs_level_3(const struct policy *policy)
-{
-    return policy->needs_level_3;
 }
 
 bool policy_is_public(const struct policy *policy)

@@ -18,7 +18,6 @@ struct policy_parser {
     size_t values;    /* Values seen so far. */
     char *error;      /* NULL until something is refused. */
     bool is_resource_optional;
-    bool needs_level_3; /* The document has something that older parsers refuse. */
 };
 
 /* Record an error with its statement number, and return false. Only the first call counts. */

@@ -54,7 +54,6 @@ static bool begins_with(const char *text, const char *beginning)
 static bool parse_foreign(struct policy_parser *parser, const char *text, struct principal *out)
 {
     *out = (struct principal){FOREIGN, policy_parser_copy(parser, text)};
-    parser->needs_level_3 = true;
     return (*text && !strpbrk(text, "*?")) ||
            refuse(parser, "Principal \"%.128s\" must be a name without wildcards", text);
 }

@@ -15,11 +15,7 @@
 
 enum { ORDER_CLOCK_SKEW_MS = 3600 * 1000 }; /* Times further in the future show a wrong clock. */
 
-enum {
-    ORDER_WAIT_LEVEL = 4,             /* The level that added state.AcmeWait. */
-    ORDER_USE_LEVEL = 4,              /* The level that added renews_only_if_used. */
-    ORDER_WAIT_MAX_S = 8 * 24 * 3600, /* Let's Encrypt's longest limits last a week. */
-};
+enum { ORDER_WAIT_MAX_S = 8 * 24 * 3600 }; /* Let's Encrypt's longest limits last a week. */
 
 /* Get a certificate's order, which the caller frees. *out stays NULL if it was imported. */
 int order_find(struct txn *txn, const char *id, State__CertificateOrder **out);

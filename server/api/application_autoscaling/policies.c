@@ -119,14 +119,10 @@ int policy_drop_alarms(struct apply *a, const State__Scaling *scaling,
 static int check_low_name(struct apply *a, const State__Scaling *scaling,
                           const State__ScalingPolicy *policy)
 {
-    enum { LEVEL_CHECKS_LOW_NAME = 3 };
     scope(text_free) char *name = scaling_alarm_name(scaling, policy, false);
     scope(alarm_record_free) State__Alarm *alarm = NULL;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = apply_is_before(a, LEVEL_SCALING_ALARMS) ? 0 : table_alarm(a->txn, name, &alarm);
 
-    if (r == 0 && level >= LEVEL_CHECKS_LOW_NAME)
-        r = table_alarm(a->txn, name, &alarm);
     if (alarm && alarm->composite)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "The alarm %.255s already exists with a different type.", name);
@@ -151,12 +147,10 @@ static int put_alarms(struct apply *a, const State__Scaling *scaling,
 static int check_alarm_space(struct apply *a, const State__Scaling *scaling,
                              const State__ScalingPolicy *policy)
 {
-    enum { LEVEL_COUNTS_MISSING_ALARMS = 3 };
     size_t missing = 2;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = 0;
 
-    for (int i = 0; i < 2 && r >= 0 && policy && level >= LEVEL_COUNTS_MISSING_ALARMS; i++) {
+    for (int i = 0; i < 2 && r >= 0 && policy && !apply_is_before(a, LEVEL_SCALING_ALARMS); i++) {
         scope(text_free) char *name = scaling_alarm_name(scaling, policy, i == 0);
         State__AlarmState state;
 

@@ -34,22 +34,16 @@ static uint64_t new_seq(const struct apply *a)
     return (a->index + 1) * UINT64_C(0x9e3779b97f4a7c15);
 }
 
-/* Respond with an operation id. `instance_id` may be "". The id omits time and instance when older
- * managers could not parse them, and for a new namespace, because clients derive the namespace id
- * from the operation id. */
+/* Respond with an operation id. `instance_id` may be "". The id omits time and instance for a new
+ * namespace, because clients derive the namespace id from the operation id. */
 static int respond_operation(struct apply *a, ProtobufCMessage *response,
                              enum discovery_operation operation, uint64_t seq,
                              const char *instance_id)
 {
-    enum { LEVEL_OPERATION_DETAILS = 3 };
     scope(text_free) char *id = NULL;
-    uint32_t level;
-    bool is_plain;
-    int r = apply_level(a, &level);
+    const bool is_plain =
+        operation == DISCOVERY_CREATE_NAMESPACE || apply_is_before(a, LEVEL_OPERATION_DETAILS);
 
-    if (r < 0)
-        return err_up(r);
-    is_plain = level < LEVEL_OPERATION_DETAILS || operation == DISCOVERY_CREATE_NAMESPACE;
     id = discovery_operation_id(operation, seq, is_plain ? 0 : a->now_ms, instance_id);
     message_member(response, char *, response->descriptor->fields[0].offset) = id;
     apply_answer(a, response);
@@ -178,14 +172,12 @@ static int create_dns(struct apply *a, const Discovery__CreatePrivateDnsNamespac
     Discovery__CreatePrivateDnsNamespaceResponse response =
         DISCOVERY__CREATE_PRIVATE_DNS_NAMESPACE_RESPONSE__INIT;
     const char *vpc_id;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r;
 
-    if (r < 0)
-        return err_up(r);
     if (!discovery_name_is_valid(request->name))
         return invalid(a, "Name is not a valid DNS name.");
-    vpc_id = level >= 2 && is_known_vpc(request->vpc) ? request->vpc : NULL;
+    vpc_id = !apply_is_before(a, LEVEL_NAMESPACE_VPCS) && is_known_vpc(request->vpc) ? request->vpc
+                                                                                     : NULL;
     r = vpc_id ? check_vpc(a, vpc_id) : 0;
     if (r != 0)
         return out_up(r);
@@ -447,17 +439,13 @@ static void clear_unhealthy(State__Registry *record, const char *id)
  */
 static int find_other_namespace(struct apply *a, const char *name)
 {
-    enum { LEVEL_FOREIGN_ALIASES = 4 };
     scope(namespace_record_free) State__Namespace *domain = NULL;
     const char *dot = discovery_name_is_valid(name) ? strchr(name, '.') : NULL;
-    uint32_t level = 0;
     int r = dot ? table_namespace_by_name(a->txn, dot + 1, &domain) : TABLE_ABSENT;
 
-    if (r == 0)
-        r = apply_level(a, &level);
     if (r < 0)
         return err_up(r);
-    return r == 0 && domain->dns && level >= LEVEL_FOREIGN_ALIASES ? 0 : TABLE_ABSENT;
+    return r == 0 && domain->dns && !apply_is_before(a, LEVEL_FOREIGN_ALIASES) ? 0 : TABLE_ABSENT;
 }
 
 /* Clients' resolvers do not follow a CNAME, and managers can follow only their own names. */

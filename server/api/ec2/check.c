@@ -8,6 +8,7 @@
 #include "server/api/ec2/map/map.h"
 #include "server/api/state/tables_check_internal.h"
 #include "server/base/endian.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/network/map_scope.h"
 #include "server/model/network/worker_groups.h"
 
@@ -147,7 +148,7 @@ static int check_map(struct tables_check *c)
 
     if (r >= 0)
         r = record_walk_seqs(c->txn, TABLE_NETWORK_MEMBER, &all, 0, each_member, c);
-    if (r == 0 && !c->text && settings && settings->level >= MAP_FIRST_LEVEL)
+    if (r == 0 && !c->text && settings && !settings_are_before(settings, LEVEL_NETWORK_MAP))
         r = table_all_tasks(c->txn, 0, each_task, c);
     if (r == 0 && !c->text)
         r = record_walk_seqs(c->txn, TABLE_NETWORK_PEER, &all, 0, each_peer, c);

@@ -20,12 +20,7 @@ static int set_timer(struct apply *a, uint64_t after_ms, uint64_t kind, uint64_t
 
 int purge_later(struct apply *a, enum purged kind, uint64_t seq)
 {
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    if (r < 0 || level < LEVEL_PURGE)
-        return err_up(r);
-    return err_up(set_timer(a, PURGE_AFTER_MS, kind, seq));
+    return apply_is_before(a, LEVEL_PURGE) ? 0 : err_up(set_timer(a, PURGE_AFTER_MS, kind, seq));
 }
 
 /* ---- removal */

@@ -8,7 +8,6 @@
 
 #include "server/api/state/timers.h"
 
-#define LEVEL_PURGE    4u
 #define PURGE_AFTER_MS (UINT64_C(30) * 24 * 60 * 60 * 1000)
 
 /* The `owner` of the timer. The values are stored. */

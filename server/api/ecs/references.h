@@ -10,8 +10,6 @@
 #include "server/api/state/tables.h"
 #include "server/api/state/timers.h"
 
-#define LEVEL_REFERENCES 3u
-
 /* The values of both enums are stored. */
 enum referrer {
     REFERRER_CLUSTER,

@@ -151,15 +151,13 @@ int attributes_change(struct apply *a, enum attribute_owner owner, const char *w
                       Elbv2__Attribute *const *requested, size_t requested_count,
                       Elbv2__Attribute ***changed, size_t *changed_count)
 {
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    if (r < 0)
-        return err_up(r);
     for (size_t i = 0; i < requested_count; i++) {
         enum attribute_outcome outcome =
-            attribute_check(owner, requested[i]->key, requested[i]->value, level);
+            attribute_check(owner, requested[i]->key, requested[i]->value);
 
+        if (apply_is_before(a, LEVEL_BALANCER_ATTRIBUTES) &&
+            attribute_was_fixed(owner, requested[i]))
+            outcome = ATTRIBUTE_IS_UNSUPPORTED;
         if (outcome != ATTRIBUTE_IS_VALID)
             return attribute_refuse(a, outcome, what, requested[i]);
     }
@@ -184,7 +182,7 @@ static int change(struct apply *a, const Command__ChangeBalancing *body)
 }
 
 /* Return whether the change may alter the nodes in the network map, or their listeners. */
-static bool affects_network_map(const Command__ChangeBalancing *body, uint32_t level)
+static bool affects_network_map(struct apply *a, const Command__ChangeBalancing *body)
 {
     switch (body->request_case) {
     case COMMAND__CHANGE_BALANCING__REQUEST_CREATE_LOAD_BALANCER:
@@ -195,10 +193,10 @@ static bool affects_network_map(const Command__ChangeBalancing *body, uint32_t l
     case COMMAND__CHANGE_BALANCING__REQUEST_DELETE_LISTENER:
         return true;
     case COMMAND__CHANGE_BALANCING__REQUEST_SET_IP_ADDRESS_TYPE:
-        return level >= LEVEL_DUALSTACK;
+        return !apply_is_before(a, LEVEL_DUALSTACK);
     case COMMAND__CHANGE_BALANCING__REQUEST_MODIFY_LISTENER:
         return body->modify_listener->has_port ||
-               (body->modify_listener->protocol && level >= LEVEL_UDP_LISTENERS);
+               (body->modify_listener->protocol && !apply_is_before(a, LEVEL_UDP_LISTENERS));
     default:
         return false;
     }
@@ -206,10 +204,7 @@ static bool affects_network_map(const Command__ChangeBalancing *body, uint32_t l
 
 int apply_change_balancing(struct apply *a, const void *message)
 {
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = change(a, message);
 
-    if (r == 0)
-        r = change(a, message);
-    return out_up(r == 0 && affects_network_map(message, level) ? map_record_layout_change(a) : r);
+    return out_up(r == 0 && affects_network_map(a, message) ? map_record_layout_change(a) : r);
 }

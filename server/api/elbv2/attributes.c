@@ -6,16 +6,16 @@
 #include "server/api/elbv2/words.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
+#include "server/base/text.h"
 
 enum form {
-    DEFAULT_ONLY,         /* Only the default value is supported. */
-    BOOLEAN,              /* "true" or "false". */
-    BOOLEAN_FROM_LEVEL_3, /* Like BOOLEAN from level 3 on, and DEFAULT_ONLY below it. */
-    NUMBER,               /* From `low` to `high`. */
+    DEFAULT_ONLY, /* Only the default value is supported. */
+    BOOLEAN,      /* "true" or "false". */
+    NUMBER,       /* From `low` to `high`. */
     NUMBER_OR_DEFAULT,
-    CHOICE,             /* One of `choices`, which are separated by spaces. */
-    OTHER_FROM_LEVEL_3, /* Like DEFAULT_ONLY, but level 3 also supports `choices`. */
-    TEXT,               /* Printable, at most `high` bytes. */
+    CHOICE,       /* One of `choices`, which are separated by spaces. */
+    SOME_CHOICES, /* Like CHOICE, but AWS has more values. */
+    TEXT,         /* Printable, at most `high` bytes. */
 };
 
 /* One attribute. Each resource type has a table of these, in response order. */
@@ -56,7 +56,7 @@ static const struct row application_rows[] = {
     {"routing.http.preserve_host_header.enabled", OFF, BOOLEAN, 0, 0, NULL},
     {"routing.http.xff_header_processing.mode", "append", CHOICE, 0, 0, "append preserve remove"},
     {"routing.http.x_amzn_tls_version_and_cipher_suite.enabled", OFF, BOOLEAN, 0, 0, NULL},
-    {"routing.http.desync_mitigation_mode", "defensive", OTHER_FROM_LEVEL_3, 0, 0, "strictest"},
+    {"routing.http.desync_mitigation_mode", "defensive", SOME_CHOICES, 0, 0, "strictest"},
     {"waf.fail_open.enabled", OFF, DEFAULT_ONLY, 0, 0, NULL},
     {"zonal_shift.config.enabled", OFF, DEFAULT_ONLY, 0, 0, NULL},
     {0},
@@ -113,8 +113,7 @@ static const struct row network_group_rows[] = {
     {"proxy_protocol_v2.enabled", OFF, BOOLEAN, 0, 0, NULL},
     {"load_balancing.cross_zone.enabled", "use_load_balancer_configuration", CHOICE, 0, 0,
      "use_load_balancer_configuration true false"},
-    {"target_health_state.unhealthy.connection_termination.enabled", ON, BOOLEAN_FROM_LEVEL_3, 0, 0,
-     NULL},
+    {"target_health_state.unhealthy.connection_termination.enabled", ON, BOOLEAN, 0, 0, NULL},
     {"target_health_state.unhealthy.draining_interval_seconds", "0", DEFAULT_ONLY, 0, 0, NULL},
     HEALTH_ROWS,
     {0},
@@ -203,7 +202,7 @@ static bool is_number(const char *value, uint32_t low, uint32_t high)
 }
 
 enum attribute_outcome attribute_check(enum attribute_owner owner, const char *key,
-                                       const char *value, uint32_t level)
+                                       const char *value)
 {
     const struct row *row = row_of(owner, key ? key : "");
     bool is_valid = false;
@@ -214,16 +213,12 @@ enum attribute_outcome attribute_check(enum attribute_owner owner, const char *k
         return ATTRIBUTE_IS_INVALID;
     if (strcmp(value, default_of(owner, row)) == 0)
         return ATTRIBUTE_IS_VALID;
-    if (row->form == BOOLEAN_FROM_LEVEL_3 && level < 3)
-        return ATTRIBUTE_IS_UNSUPPORTED;
     switch (row->form) {
     case DEFAULT_ONLY:
         return ATTRIBUTE_IS_UNSUPPORTED;
-    case OTHER_FROM_LEVEL_3:
-        return level >= 3 && word_is_among(value, row->choices) ? ATTRIBUTE_IS_VALID
-                                                                : ATTRIBUTE_IS_UNSUPPORTED;
+    case SOME_CHOICES:
+        return word_is_among(value, row->choices) ? ATTRIBUTE_IS_VALID : ATTRIBUTE_IS_UNSUPPORTED;
     case BOOLEAN:
-    case BOOLEAN_FROM_LEVEL_3:
         is_valid = word_is_among(value, ON " " OFF);
         break;
     case NUMBER:
@@ -238,6 +233,16 @@ enum attribute_outcome attribute_check(enum attribute_owner owner, const char *k
         break;
     }
     return is_valid ? ATTRIBUTE_IS_VALID : ATTRIBUTE_IS_INVALID;
+}
+
+bool attribute_was_fixed(enum attribute_owner owner, const Elbv2__Attribute *attribute)
+{
+    const struct row *row = row_of(owner, attribute->key ? attribute->key : "");
+
+    return row && attribute->value && !text_equals(attribute->value, default_of(owner, row)) &&
+           word_is_among(attribute->key,
+                         "routing.http.desync_mitigation_mode "
+                         "target_health_state.unhealthy.connection_termination.enabled");
 }
 
 static const char *changed_value(Elbv2__Attribute *const *changed, size_t count, const char *key)

@@ -37,9 +37,11 @@ enum attribute_outcome {
     ATTRIBUTE_IS_INVALID,     /* The value is invalid for this key. */
     ATTRIBUTE_IS_UNSUPPORTED, /* AWS supports the value, but Cais does not. */
 };
-/* Validate an attribute. `level` is the cluster's level. */
 enum attribute_outcome attribute_check(enum attribute_owner owner, const char *key,
-                                       const char *value, uint32_t level);
+                                       const char *value);
+/* Return whether only this attribute's default was supported before LEVEL_BALANCER_ATTRIBUTES, and
+ * the value is another. */
+bool attribute_was_fixed(enum attribute_owner owner, const Elbv2__Attribute *attribute);
 
 /* Return the attribute's value from `changed`, or else its default, or NULL if the key is unknown.
  * The result is borrowed. */

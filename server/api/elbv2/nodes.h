@@ -9,8 +9,6 @@
 #include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/elbv2/tables.h"
 
-enum { LEVEL_DUALSTACK = 3, LEVEL_UDP_LISTENERS = 3, LEVEL_FLOATING_TAG = 4 };
-
 /* A load balancer's tag, "on" or "off": whether it is served at floating addresses. */
 #define FLOATING_TAG "cais:floating-addresses"
 

@@ -8,6 +8,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/migrations/state/levels.h"
 
 /* Find a deleted role by name or ARN. */
 static int find_former(struct txn *txn, const State__Settings *settings, const char *requested,
@@ -88,7 +89,7 @@ static char *refusal(const struct access_need *need, struct policy_set set,
 
 char *service_role_refusal(const struct principal *role, struct access *access)
 {
-    const bool lenient = access->settings->level < LEVEL_STRICT_POLICIES;
+    const bool lenient = settings_are_before(access->settings, LEVEL_STRICT_POLICIES);
     const struct policy_set set = {.identity = role->policies,
                                    .identity_count = role->policy_count,
                                    .boundary = role->boundary.policy ? &role->boundary : NULL};

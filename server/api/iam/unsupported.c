@@ -34,7 +34,7 @@ static struct policy *parse(const char *document, enum policy_kind kind)
 /* ---- new policies */
 
 /* Return NULL if the document may be stored, or an error message that the caller frees. */
-static char *refusal(const char *document, enum policy_kind kind, uint32_t level)
+static char *refusal(const char *document, enum policy_kind kind)
 {
     scope(policy_free) struct policy *policy = parse(document, kind);
     char *error = policy ? policy_refusal(policy) : NULL;
@@ -42,56 +42,47 @@ static char *refusal(const char *document, enum policy_kind kind, uint32_t level
 
     if (error)
         return error;
-    if (policy && level < LEVEL_STRICT_POLICIES &&
-        (policy_needs_level_3(policy) || policy_unsupported_key(policy, false)))
-        return mem_string("A principal or condition key of this policy " NEEDS_UPGRADE);
     return id ? mem_format("Invalid principal in policy: \"%.128s\" is the unique id of a deleted "
                            "user or role. Specify an ARN.",
                            id)
               : NULL;
 }
 
-char *resource_policy_refusal(const char *document, uint32_t level)
+char *resource_policy_refusal(const char *document)
 {
-    return refusal(document, POLICY_RESOURCE, level);
+    return refusal(document, POLICY_RESOURCE);
 }
 
 /* Check every entry, because a form may repeat a name. */
-char *policy_attribute_refusal(Ecs__MapEntry *const *entries, size_t count, uint32_t level)
+char *policy_attribute_refusal(Ecs__MapEntry *const *entries, size_t count)
 {
     char *error = NULL;
 
     for (size_t i = 0; i < count && !error; i++)
         if (text_same(entries[i]->key, "Policy"))
-            error = refusal(entries[i]->value, POLICY_RESOURCE, level);
+            error = refusal(entries[i]->value, POLICY_RESOURCE);
     return error;
 }
 
 Command__Problem *unsupported_policy_problem(const struct operation *operation,
-                                             const ProtobufCMessage *request, uint32_t level)
+                                             const ProtobufCMessage *request)
 {
     const ProtobufCMessageDescriptor *type = request->descriptor;
     Command__ErrorCode code = COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY;
     scope(text_free) char *error = NULL;
 
-    if (level < LEVEL_STRICT_POLICIES &&
-        (managed_policy_needs_level_3(access_text_in(request, "policy_arn")) ||
-         managed_policy_needs_level_3(access_text_in(request, "permissions_boundary"))))
-        return problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_INPUT,
-                           "This AWS managed policy " NEEDS_UPGRADE);
     if (operation->check_policy)
-        return operation->check_policy(request, level);
+        return operation->check_policy(request);
     if (type == &sts__assume_role_request__descriptor ||
         type == &sts__assume_role_with_web_identity_request__descriptor) {
-        error = refusal(access_text_in(request, "policy"), POLICY_IDENTITY, level);
+        error = refusal(access_text_in(request, "policy"), POLICY_IDENTITY);
         code = COMMAND__ERROR_CODE__ERROR_INVALID_INPUT;
     } else if (type == &iam__create_role_request__descriptor) {
-        error =
-            refusal(access_text_in(request, "assume_role_policy_document"), POLICY_TRUST, level);
+        error = refusal(access_text_in(request, "assume_role_policy_document"), POLICY_TRUST);
     } else if (type == &iam__update_assume_role_policy_request__descriptor) {
-        error = refusal(access_text_in(request, "policy_document"), POLICY_TRUST, level);
+        error = refusal(access_text_in(request, "policy_document"), POLICY_TRUST);
     } else {
-        error = refusal(access_text_in(request, "policy_document"), POLICY_IDENTITY, level);
+        error = refusal(access_text_in(request, "policy_document"), POLICY_IDENTITY);
     }
     return error ? problem_new(code, "%s", error) : NULL;
 }
@@ -104,7 +95,7 @@ struct policy *check_attached_policy(struct check *check, const char *document)
     if (check->problem)
         return NULL;
     if (policy_parse_attached(text_bytes(text_or(document, "")), &policy, &error) == 0)
-        error = refusal(document, POLICY_RESOURCE, LEVEL_STRICT_POLICIES);
+        error = refusal(document, POLICY_RESOURCE);
     if (!error)
         return steal(policy);
     check_refuse(check, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "%s", error);

@@ -9,8 +9,6 @@
 #include "server/api/validate_check.h"
 #include "storage/env/env.h"
 
-#define NEEDS_UPGRADE "requires that all managers run version 0.3 or later."
-
 struct operation;
 struct policy_search;
 
@@ -18,12 +16,12 @@ struct policy_search;
  * there is none, or else a problem that the caller frees. This is separate from validation, which
  * apply repeats for queues. */
 Command__Problem *unsupported_policy_problem(const struct operation *operation,
-                                             const ProtobufCMessage *request, uint32_t level);
+                                             const ProtobufCMessage *request);
 
 /* For operation.check_policy: check a resource's policy, or each attribute called Policy. Return
  * NULL if it may be stored, or an error message that the caller frees. */
-char *resource_policy_refusal(const char *document, uint32_t level);
-char *policy_attribute_refusal(Ecs__MapEntry *const *entries, size_t count, uint32_t level);
+char *resource_policy_refusal(const char *document);
+char *policy_attribute_refusal(Ecs__MapEntry *const *entries, size_t count);
 
 /* Validate the policy of a secret or repository. Return NULL if the request is refused, or else the
  * policy, which the caller frees. */

@@ -1,6 +1,7 @@
 #include "server/api/logs/access_logs.h"
 
 #include "server/base/text.h"
+#include "server/migrations/state/levels.h"
 
 struct scan access_logs_scan(struct txn *txn, const char *bucket)
 {
@@ -10,7 +11,7 @@ struct scan access_logs_scan(struct txn *txn, const char *bucket)
     int r = table_settings(txn, &settings);
 
     scan.error = r < 0 ? r : 0;
-    scan.done |= r != 0 || settings->level < LEVEL_BUCKET_OWNS_LOGS;
+    scan.done |= r != 0 || settings_are_before(settings, LEVEL_BUCKET_OWNS_LOGS);
     return scan;
 }
 

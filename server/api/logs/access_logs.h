@@ -13,8 +13,6 @@
 #define ACCESS_LOG_GROUPS     "/aws/elasticloadbalancing/"
 #define ACCESS_LOG_BUCKET_TAG "cais:deleted-with-bucket"
 
-enum { LEVEL_BUCKET_OWNS_LOGS = 3 };
-
 /* Start a scan for access_logs_next(). It is empty below the level. */
 struct scan access_logs_scan(struct txn *txn, const char *bucket);
 

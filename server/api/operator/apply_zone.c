@@ -12,9 +12,9 @@
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
 
-/* From level 3 on, a fence ends the drains of this many workers' tasks. The leader's next verdicts
+/* A fence ends the drains of this many workers' tasks. The leader's next verdicts
  * on targets end the others. */
-enum { LEVEL_FENCE_IN_STEPS = 3, FENCED_AT_ONCE = 64 };
+enum { FENCED_AT_ONCE = 64 };
 
 /* Marks every worker in the zone as changed, because the scheduler must re-evaluate them all. */
 struct touch {
@@ -45,14 +45,11 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
 static int touch_workers(struct apply *a, const char *zone, bool fence)
 {
     struct touch touch = {.a = a, .zone = zone};
-    uint32_t level;
     int r = table_workers_containing(a->txn, zone, each_worker, &touch);
 
     if (r == 0 && touch.count == 0)
         r = table_has(a->txn, &zone_table, key_text(zone));
-    if (r == 0)
-        r = apply_level(a, &level);
-    if (r == 0 && level >= LEVEL_FENCE_IN_STEPS)
+    if (!apply_is_before(a, LEVEL_FENCE_IN_STEPS))
         touch.count = MIN(touch.count, FENCED_AT_ONCE);
     for (size_t i = 0; i < touch.count && fence && r == 0; i++)
         r = task_targets_shorten_drain(a, touch.seqs[i], a->now_ms);

@@ -9,7 +9,6 @@
 #include "server/cron/schedule.h"
 
 enum {
-    LEVEL_BACKUPS = 2,
     BACKUP_RECORDS_MAX = 1000, /* Beyond this, the oldest are no longer listed. */
     BACKUP_TEXT_CHARS = 1024,  /* Limit for a path, a target or a reason. */
 };

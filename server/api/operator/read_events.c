@@ -146,10 +146,6 @@ int render_list_events(struct render *render)
 
     if (r < 0)
         return err_up(r);
-    if (render->settings->level < 2)
-        return render_refuse(
-            render, COMMAND__ERROR_CODE__ERROR_CLIENT,
-            "State changes are only recorded from level 2 on: upgrade all managers.");
     cursor = requested_cursor(render->request, last);
     SET(page.response, cursor, (int64_t)cursor);
     SET(page.response, last, (int64_t)last);

@@ -7,9 +7,6 @@
 #include "server/api/operation.h"
 
 extern const struct api_definition secrets_api;
-/* DeleteResourcePolicy below the level that has its command. No secret has a policy there, so it
- * only reads. */
-extern const struct operation delete_absent_secret_policy;
 
 /* Request validation rules (kit/rules.h). */
 extern const struct field_rule secret_rules[];
@@ -21,7 +18,6 @@ int render_describe_secret(struct render *render);
 int render_list_secrets(struct render *render);
 int render_list_secret_version_ids(struct render *render);
 int render_get_resource_policy(struct render *render);
-int render_delete_absent_policy(struct render *render);
 int render_get_random_password(struct render *render); /* random_password.c */
 
 /* Apply a Raft command to the tables (state/apply_internal.h). */

@@ -31,9 +31,6 @@ static const struct operation operations[] = {
     {READ(GetRandomPassword, get_random_password), .render = render_get_random_password},
 };
 
-const struct operation delete_absent_secret_policy = {
-    READ(DeleteResourcePolicy, delete_resource_policy), .render = render_delete_absent_policy};
-
 static const struct error_row errors[] = {
     {NULL, COMMAND__ERROR_CODE__ERROR_MALFORMED_POLICY, "MalformedPolicyDocumentException"},
     {"PutResourcePolicy", COMMAND__ERROR_CODE__ERROR_CONFLICT, "PublicPolicyException"},

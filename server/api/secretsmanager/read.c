@@ -330,20 +330,3 @@ int render_get_resource_policy(struct render *render)
     response->resource_policy = *secret->policy ? mem_string(secret->policy) : NULL;
     return 0;
 }
-
-int render_delete_absent_policy(struct render *render)
-{
-    const Secrets__DeleteResourcePolicyRequest *request = render->request;
-    Secrets__DeleteResourcePolicyResponse *response = render->response;
-    scope(secret_record_free) State__Secret *secret = NULL;
-    int r = find_secret(render, request->secret_id, &secret);
-
-    if (r != 0)
-        return render_up(r);
-    if (*secret->policy)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_SERVER,
-                             "The cluster has just been upgraded: " NOTHING_DONE ". Try again.");
-    response->arn = secret_arn(render->settings, secret->name, secret->suffix);
-    response->name = mem_string(secret->name);
-    return 0;
-}

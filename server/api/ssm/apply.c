@@ -81,7 +81,6 @@ static int put(struct apply *a, const Parameters__PutParameterRequest *request)
 {
     Parameters__PutParameterResponse response = PARAMETERS__PUT_PARAMETER_RESPONSE__INIT;
     scope(parameter_record_free) State__Parameter *parameter = NULL;
-    uint32_t level;
     int r;
 
     if (!request->name || !parameter_name_is_valid(request->name) || !request->value)
@@ -91,11 +90,9 @@ static int put(struct apply *a, const Parameters__PutParameterRequest *request)
         r = r > 0 ? create_parameter(a, request, &parameter) : check_overwrite_allowed(a, request);
     if (r == 0)
         r = tags_change(a, NULL, parameter, request);
-    if (r == 0)
-        r = apply_level(a, &level);
     if (r != 0)
         return out_up(r);
-    if (parameter->version > 0 && level >= LEVEL_PARAMETER_HISTORY)
+    if (parameter->version > 0 && !apply_is_before(a, LEVEL_PARAMETER_HISTORY))
         push_history(parameter);
     text_set(&parameter->value, request->value);
     if (request->type && *request->type)

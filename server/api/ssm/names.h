@@ -15,11 +15,6 @@
 #define PARAMETER_STRING_LIST "StringList"
 #define PARAMETER_SECURE      "SecureString"
 
-/* From this level on, a parameter's previous values are kept. */
-#define LEVEL_PARAMETER_HISTORY 2u
-/* From this level on, "db" and "/db" name the same parameter. */
-#define LEVEL_PARAMETER_SLASH   3u
-
 /* Return the parameter's ARN. The caller frees the result. */
 char *parameter_arn(const State__Settings *settings, const char *name);
 

@@ -1,6 +1,7 @@
 #include "server/api/ssm/tables.h"
 
 #include "server/api/ssm/names.h"
+#include "server/migrations/state/levels.h"
 
 const struct record_table parameter_table = {
     TABLE_PARAMETER, &state__parameter__descriptor, .key = {"name"},
@@ -23,7 +24,7 @@ static int by_other_name(struct txn *txn, const char *name, void *out)
     scope(settings_record_free) State__Settings *settings = NULL;
     int r = other ? table_settings(txn, &settings) : TABLE_ABSENT;
 
-    if (r != 0 || settings->level < LEVEL_PARAMETER_SLASH)
+    if (r != 0 || settings_are_before(settings, LEVEL_PARAMETER_SLASH))
         return r < 0 ? err_up(r) : TABLE_ABSENT;
     return table_get(txn, &parameter_table, key_text(other), out);
 }

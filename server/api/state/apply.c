@@ -126,15 +126,14 @@ int apply_settings(struct apply *a, const State__Settings **out)
     return 0;
 }
 
-int apply_level(struct apply *a, uint32_t *out)
+bool apply_is_before(struct apply *a, enum level_change change)
 {
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
     if (r < 0)
-        return err_up(r);
-    *out = settings->level;
-    return 0;
+        a->level_error = err_up(r);
+    return r == 0 && settings_are_before(settings, change);
 }
 
 int apply_next_seq(struct apply *a, int counter, uint64_t *out)
@@ -226,7 +225,7 @@ static int apply_bytes(struct apply *a, struct bytes bytes)
         r = write_counters(a);
     if (r == 0)
         r = state_changes_write(a);
-    return out_up(r);
+    return out_up(a->level_error ?: r);
 }
 
 int apply(struct txn *txn, uint64_t index, struct bytes command, struct changes *changes,

@@ -18,6 +18,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/scope.h"
+#include "server/migrations/state/levels.h"
 
 /* Early exits from a step that are not failures. out_up() passes them up to apply(). */
 enum apply_outcome {
@@ -48,6 +49,7 @@ struct apply {
     struct record_cache loaded;
     struct changes changes;    /* In the order of the command's steps, with duplicates. */
     State__Settings *settings; /* Loaded on first use. */
+    int level_error;           /* -errno if apply_is_before() could not load them. */
     /* Last sequence number allocated from each counter; 0 if this command has allocated none. */
     uint64_t last[COUNTER_COUNT];
     struct buffer pending_events; /* Private to elbv2/task_targets.c. */
@@ -94,10 +96,6 @@ void apply_result_name(struct apply *a, const char *name);
  * valid until the command ends. */
 int apply_settings(struct apply *a, const State__Settings **out);
 
-/* Get the cluster's level (proto/level/level.h). Apply may behave differently from a released
- * version only at a new level. */
-int apply_level(struct apply *a, uint32_t *out);
-
 /* Allocate the next sequence number from `counter`, which is an enum counter. */
 int apply_next_seq(struct apply *a, int counter, uint64_t *out);
 
@@ -129,8 +127,7 @@ bool digest_equal(ProtobufCBinaryData a, ProtobufCBinaryData b);
 
 /* ---- users, roles and policies (iam/changes/apply.c) */
 
-/* Increment COUNTER_IDENTITY after a user, role, policy or access key has changed. Does nothing at
- * the first level, which has no such counter. */
+/* Increment COUNTER_IDENTITY after a user, role, policy or access key has changed. */
 int identities_changed(struct apply *a);
 
 /* ---- secrets (secretsmanager/apply.c) */

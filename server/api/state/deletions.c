@@ -6,12 +6,9 @@
 #include "server/api/operation.h"
 #include "server/api/state/apply_internal.h"
 
-/* Work is counted in removed keys, about a microsecond each. These numbers affect what apply does,
- * so changing one requires a new level. */
-enum {
-    LEVEL_DELETION_IN_STEPS = 3,
-    COMMAND_WORK = 4000,
-};
+/* Work is counted in removed keys, about a microsecond each. This number affects what apply does,
+ * so changing it requires a new level. */
+enum { COMMAND_WORK = 4000 };
 
 /* ---- ranges */
 
@@ -129,12 +126,10 @@ int deletion_begin(struct apply *a, enum table table, const struct key *prefix)
     bool is_empty = false;
     struct key range;
     size_t pending;
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    if (r == 0)
-        r = delete_some(a, table, prefix, level < LEVEL_DELETION_IN_STEPS ? SIZE_MAX : COMMAND_WORK,
+    int r = delete_some(a, table, prefix,
+                        apply_is_before(a, LEVEL_DELETION_IN_STEPS) ? SIZE_MAX : COMMAND_WORK,
                         &is_empty);
+
     if (r < 0 || is_empty)
         return err_up(r);
     r = txn_count(a->txn, TABLE_DELETION, &pending);

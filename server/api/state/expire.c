@@ -114,10 +114,8 @@ static int expire_workers(struct apply *a, const Command__Expire *body, size_t l
 /* This reads every secret, so while tasks are due it is left to the last command in the series. */
 static int expire_secrets(struct apply *a, const struct due *due)
 {
-    uint32_t level = 0;
-    int r = due->more ? apply_level(a, &level) : 0;
-
-    return err_up(r < 0 || level >= LEVEL_QUOTAS ? r : secrets_expire(a, due->limit));
+    return due->more && !apply_is_before(a, LEVEL_QUOTAS) ? 0
+                                                          : err_up(secrets_expire(a, due->limit));
 }
 
 int apply_expire(struct apply *a, const void *message)

@@ -5,15 +5,10 @@
 int quota_check_count(struct apply *a, const struct record_table *table, size_t count)
 {
     const struct quota *quota = &table->quota;
-    uint32_t level;
-    int r;
 
     must(quota->max > 0);
-    if (count < quota->max)
+    if (count < quota->max || apply_is_before(a, LEVEL_QUOTAS))
         return 0;
-    r = apply_level(a, &level);
-    if (r < 0 || level < LEVEL_QUOTAS)
-        return err_up(r);
     apply_problem(a, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED,
                   "The limit of %zu %s has been reached. Delete one first.", quota->max,
                   quota->plural);

@@ -1,13 +1,11 @@
 /*
- * Quotas added at level 3 for resource types that had none (docs/reference/limits.md). Resources
+ * Quotas of resource types (docs/reference/limits.md). Resources
  * that already exceed a quota remain, and can still be changed and deleted.
  */
 #pragma once
 
 #include "server/api/kit/table.h"
 #include "server/api/state/apply_internal.h"
-
-enum { LEVEL_QUOTAS = 3 };
 
 /* Call before adding a record to `table`, which must have a quota. Refuses if the table is full. */
 int quota_check(struct apply *a, const struct record_table *table);

@@ -12,7 +12,6 @@
 #include "storage/record.h"
 
 enum {
-    FIRST_LEVEL = 2,
     VARINT_BYTES = 10,
     ENTRY_BYTES = 1 + 6 * VARINT_BYTES + STATE_CHANGE_ID_BYTES,
 };
@@ -123,7 +122,6 @@ static int drop_until(struct txn *txn, uint64_t number)
 
 static int write_log(struct apply *a)
 {
-    uint32_t level = FIRST_LEVEL;
     uint64_t oldest, last;
     int r;
 
@@ -132,9 +130,7 @@ static int write_log(struct apply *a)
     r = state_changes_bounds(a->txn, &oldest, &last);
     /* The level never decreases, so once the log has entries, commands need not read the
      * settings. */
-    if (r == 0 && last == 0)
-        r = apply_level(a, &level);
-    if (r < 0 || level < FIRST_LEVEL)
+    if (r < 0 || (last == 0 && apply_is_before(a, LEVEL_STATE_CHANGES)))
         return err_up(r);
     for (size_t offset = CHANGES_HEAD_BYTES; r == 0 && offset < a->state_changes.len;)
         r = append_record(a, &offset, &last);

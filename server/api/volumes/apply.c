@@ -72,12 +72,8 @@ static int apply_report(struct apply *a, const Volume__Report *report)
 int apply_change_volume(struct apply *a, const void *message)
 {
     const Command__ChangeVolume *body = message;
-    uint32_t level;
-    int r = apply_level(a, &level);
 
-    if (r < 0)
-        return err_up(r);
-    if (level < LEVEL_VOLUMES)
+    if (apply_is_before(a, LEVEL_VOLUMES))
         return invalid(a, "The cluster's level is too low for volumes.");
     switch (body->request_case) {
     case COMMAND__CHANGE_VOLUME__REQUEST_REPORT:

@@ -5,8 +5,6 @@
 #include "server/api/secretsmanager/value_from.h"
 #include "server/api/volumes/job.h"
 
-enum { LEVEL_SNAPSHOT_TIME = 4 };
-
 struct listing {
     uint64_t worker_seq;
     Volume__SyncResponse *response;
@@ -39,19 +37,16 @@ int volume_order_add_secret(struct txn *txn, const char *secret, Volume__Order *
 static int add_repository(struct txn *txn, const Volume__Volume *volume, Volume__Order *order)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
-    scope(settings_record_free) State__Settings *settings = NULL;
     const Volume__Job *job = volume->job;
     int r = table_cluster(txn, volume->cluster_seq, &cluster);
 
-    if (r == 0)
-        r = table_settings(txn, &settings);
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     order->plan = (Operator__VolumeBackupPlan *)message_copy(&job->plan->base);
     order->cluster = mem_string(cluster->name);
     order->snapshot = mem_string(job->snapshot);
     order->creates_repository = job->creates_repository;
-    order->wants_snapshot_time = settings->level >= LEVEL_SNAPSHOT_TIME;
+    order->wants_snapshot_time = true; /* Workers of 0.4.0 report it only on request. */
     order->task_id = mem_string(job->task_id);
     if (job->step != VOLUME__STEP__STEP_COPY)
         return 0;

@@ -1,6 +1,5 @@
 /*
- * How a service's tasks follow their shared volumes: the tag cais:volumes and its default. Callers
- * must check that the cluster has LEVEL_VOLUMES.
+ * How a service's tasks follow their shared volumes: the tag cais:volumes and its default.
  */
 #pragma once
 

@@ -78,20 +78,6 @@ int render_cluster_filter(struct render *render, const char *name, uint64_t *out
     return err_up(r);
 }
 
-/* An empty list would say that there are no volumes. */
-static int check_level(struct render *render)
-{
-    scope(settings_record_free) State__Settings *settings = NULL;
-    int r = table_settings(render->txn, &settings);
-
-    if (r == 0 && settings->level < LEVEL_VOLUMES)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,
-                             "volumes are tracked from level %d on, and the cluster is at level "
-                             "%u: finish the upgrade of all managers",
-                             LEVEL_VOLUMES, settings->level);
-    return r < 0 ? err_up(r) : 0;
-}
-
 static int find_filters(struct listing *listing)
 {
     struct render *render = listing->render;
@@ -179,8 +165,6 @@ int render_list_volumes(struct render *render)
     int r = page_open(&page, render, &page_by_number, request->next_token,
                       PAGE_SIZE_OR(request, LIMIT_PAGE));
 
-    if (r == 0)
-        r = check_level(render);
     if (r == 0)
         r = find_filters(&listing);
     if (r == 0)

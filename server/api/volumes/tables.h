@@ -20,8 +20,6 @@ static inline void copy_record_free(Volume__Copy *record)
 }
 SCOPED(Volume__Copy *, copy_record_free);
 
-enum { LEVEL_VOLUMES = 3 };
-
 /* Keyed by seq, and by volume seq and worker seq. */
 extern const struct record_table volume_table, volume_copy_table;
 

@@ -104,9 +104,8 @@ static char *copy_argument(const char *volume, const State__Worker *worker)
 }
 
 int wait_text(struct txn *txn, const State__Service *service, const State__Wait *wait,
-              uint32_t level, char **out)
+              bool is_exact, char **out)
 {
-    const bool is_exact = level >= LEVEL_EXACT_WAITS;
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
     scope(volume_record_free) Volume__Volume *volume = NULL;
@@ -159,7 +158,7 @@ static int add_wait(struct render *render, const State__Service *service, const 
     if (wait->member)
         SET(out, member, as_count(wait->member->number));
     SET_TIME(out, since, wait->since_ms);
-    return err_up(wait_text(render->txn, service, wait, LEVEL_EXACT_WAITS, &out->text));
+    return err_up(wait_text(render->txn, service, wait, true, &out->text));
 }
 
 static int add_service(void *context, const State__Service *service)

@@ -293,36 +293,20 @@ static bool has_changed(struct txn *txn, const State__Worker *worker, const Netw
     return differs;
 }
 
-static void adapt_to_level(Network__WatchRequest *request, uint32_t level)
-{
-    if (level < MAP_PARTS_LEVEL)
-        map_scope_free(steal(request->scope));
-    /* No delta turns a part into the whole map, which an agent needs after a downgrade. */
-    if (!request->scope && request->version && request->version->scope)
-        message_free((ProtobufCMessage *)steal(request->version));
-    /* A new worker does not know the level yet, and must not appear as one of 0.2.0 meanwhile. */
-    if (request->host && !request->scope)
-        request->host->isolation = NETWORK__ISOLATION__ISOLATION_BY_CALLERS;
-    else if (request->host && !request->version)
-        request->host->isolation = NETWORK__ISOLATION__ISOLATION_PENDING;
-}
-
 /* Returns false if the caller's session is not in the tables. */
 static bool handle_host_report(struct map_calls *calls, Network__WatchRequest *request,
                                uint64_t *out_seq)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(worker_record_free) State__Worker *worker = NULL;
-    scope(settings_record_free) State__Settings *settings = NULL;
     uint64_t seq;
 
     if (read_stale(calls->env, &txn) != 0 || table_worker_seq(txn, request->worker_id, &seq) != 0 ||
-        table_worker(txn, seq, &worker) != 0 || worker->session != request->session ||
-        table_settings(txn, &settings) != 0)
+        table_worker(txn, seq, &worker) != 0 || worker->session != request->session)
         return false;
-    adapt_to_level(request, settings->level);
-    if (request->host && settings->level >= MAP_FIRST_LEVEL &&
-        has_changed(txn, worker, request->host))
+    if (request->host && !request->version) /* It has no map yet. */
+        request->host->isolation = NETWORK__ISOLATION__ISOLATION_PENDING;
+    if (request->host && has_changed(txn, worker, request->host))
         submit(calls, worker, request->host);
     *out_seq = seq;
     return true;

@@ -47,7 +47,6 @@ struct waiting {
     struct list storing_link; /* In volume_calls.storing while it has a submission. */
     uint64_t worker_seq;
     uint32_t digest;
-    bool is_deferred; /* It reports something, and the cluster's level is too low. */
     bool is_eraser;
     size_t erasure_turn;
     struct submission *submission;
@@ -186,9 +185,7 @@ static void answer_changed(struct volume_calls *calls, const struct reading *rea
     list_each (link, &calls->server->parked) {
         struct waiting *waiting = waiting_of(list_entry(link, struct parked_call, link));
 
-        if (waiting->is_deferred && reading->status.level >= LEVEL_VOLUMES)
-            answer(reading, waiting, NOW);
-        else if (!waiting->submission && (count > 0 || waiting->digest != 0 || waiting->is_eraser))
+        if (!waiting->submission && (count > 0 || waiting->digest != 0 || waiting->is_eraser))
             answer(reading, waiting, IF_CHANGED);
     }
     calls->scanned_index = reading->status.applied_index;
@@ -304,8 +301,7 @@ static void accept_call(struct volume_calls *calls, const struct reading *readin
     if (!waiting->is_eraser && *request->erased_file_system)
         *request->erased_file_system = '\0';
     reports = request->inventory || request->n_results > 0 || *request->erased_file_system;
-    waiting->is_deferred = reports && reading->status.level < LEVEL_VOLUMES;
-    if (!reports || waiting->is_deferred)
+    if (!reports)
         answer(reading, waiting, IF_CHANGED);
     else if (needs_command(reading->txn, worker, request))
         submit(calls, waiting, request);

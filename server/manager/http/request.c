@@ -63,7 +63,7 @@ struct request_check {
 };
 
 /* ECS treats an empty cluster name like a missing one, as the default cluster; Terraform sends it
- * for a service that names none. Managers of 0.1.0 refuse it, so it is removed. */
+ * for a service that names none. */
 static void omit_empty_cluster(ProtobufCMessage *request)
 {
     const ProtobufCFieldDescriptor *field =
@@ -175,33 +175,6 @@ static bool is_authenticated_refusal(const Command__Problem *problem, const stru
     return problem->code == COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED && *caller->key;
 }
 
-/* Below LEVEL_EMPTY_LISTS, empty lists are not preserved, but the request is still accepted. */
-static void mark_empty_lists(const struct api *api, ProtobufCMessage *request)
-{
-    struct core_status status;
-
-    if (request->descriptor != &ecs__register_task_definition_request__descriptor)
-        return;
-    api->config.handle.status(api->config.handle.core, &status);
-    if (status.level >= LEVEL_EMPTY_LISTS)
-        empty_lists_record((Ecs__RegisterTaskDefinitionRequest *)request);
-}
-
-/* Few requests depend on the cluster's level, so it is only read for those. */
-static Command__Problem *check_new_policy(const struct http_exchange *exchange,
-                                          const ProtobufCMessage *request)
-{
-    const struct api *api = exchange->api;
-    scope(problem_free) Command__Problem *at_lowest_level =
-        unsupported_policy_problem(exchange->operation, request, 0);
-    struct core_status status;
-
-    if (!at_lowest_level)
-        return NULL;
-    api->config.handle.status(api->config.handle.core, &status);
-    return unsupported_policy_problem(exchange->operation, request, status.level);
-}
-
 static void authenticate(void *context)
 {
     struct request_check *request_check = context;
@@ -230,9 +203,11 @@ static void parse(void *context)
     else if (request_check->request && request_check->caller.kind == CALLER_USER)
         iam_default_to_caller(request_check->request, request_check->caller.name);
     if (!request_check->problem && request_check->request)
-        request_check->problem = check_new_policy(exchange, request_check->request);
-    if (request_check->request)
-        mark_empty_lists(exchange->api, request_check->request);
+        request_check->problem =
+            unsupported_policy_problem(exchange->operation, request_check->request);
+    if (request_check->request &&
+        request_check->request->descriptor == &ecs__register_task_definition_request__descriptor)
+        empty_lists_record((Ecs__RegisterTaskDefinitionRequest *)request_check->request);
     if (request_check->request && exchange->operation->api->set_caller)
         exchange->operation->api->set_caller(request_check->request, &request_check->caller);
 }
@@ -259,19 +234,6 @@ static enum MHD_Result answer_throttled(struct http_exchange *exchange)
                        NULL);
 }
 
-/* Return the operation that serves the request at the cluster's level. */
-static const struct operation *operation_at_level(const struct http_exchange *exchange)
-{
-    const struct core_handle *handle = &exchange->api->config.handle;
-    struct core_status status;
-
-    if (exchange->operation->request != delete_absent_secret_policy.request)
-        return exchange->operation;
-    handle->status(handle->core, &status);
-    return status.level < LEVEL_STRICT_POLICIES ? &delete_absent_secret_policy
-                                                : exchange->operation;
-}
-
 /* Takes ownership of `request`. If its task definition is missing here or not pinned, apply might
  * find one whose roles were never checked. Such a request waits for a linearizable read, and then
  * for authorize_again(). */
@@ -281,7 +243,7 @@ static enum MHD_Result submit(struct http_exchange *exchange, ProtobufCMessage *
     bool is_held = exchange->operation->compose || exchange->lacks_definition;
 
     exchange->parsed_request = is_held ? steal(request) : NULL;
-    return exchange_submit(exchange, operation_at_level(exchange), request,
+    return exchange_submit(exchange, exchange->operation, request,
                            !is_held && wants_stale(exchange), secret)
                ? MHD_YES
                : MHD_NO; /* MHD_NO when shutting down. */

@@ -38,26 +38,16 @@ int capacity_init(struct txn *txn, struct strategy strategy, bool is_fargate, st
     return 0;
 }
 
-int capacity_is_shared(struct txn *txn, const char *pool, bool *out)
-{
-    State__Settings *settings = NULL;
-    int r;
-
-    *out = false;
-    if (!provider_is_fargate(pool))
-        return 0;
-    r = table_settings(txn, &settings);
-    if (r != 0)
-        return r > 0 ? 0 : err_up(r);
-    *out = settings->level >= LEVEL_SHARED_FARGATE;
-    state__settings__free_unpacked(settings, NULL);
-    return 0;
-}
-
 void capacity_fini(struct capacity *capacity)
 {
     for (size_t i = 0; i < capacity->count; i++)
         free(capacity->pools[i]);
     free(capacity->pools);
     free(capacity->shares);
+}
+
+/* A strategy's pools are all Fargate's, or none is. */
+bool capacity_is_shared(const struct capacity *capacity)
+{
+    return capacity->count > 0 && provider_is_fargate(capacity->shares[0].pool);
 }

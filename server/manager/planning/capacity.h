@@ -19,5 +19,5 @@ struct capacity {
 int capacity_init(struct txn *txn, struct strategy strategy, bool is_fargate, struct capacity *out);
 void capacity_fini(struct capacity *capacity);
 
-/* Set *out to whether the pool serves all clusters. Fargate's pools do, from level 2 on. */
-int capacity_is_shared(struct txn *txn, const char *pool, bool *out);
+/* Return whether the pools serve all clusters, as Fargate's do. */
+bool capacity_is_shared(const struct capacity *capacity);

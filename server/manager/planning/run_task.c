@@ -118,11 +118,9 @@ static int place_run_task(struct planning *planning, const Ecs__RunTaskRequest *
     struct capacity capacity;
     struct task_needs needs;
     struct mounted mounted;
-    bool is_shared = false, answered = false;
+    bool answered = false;
     int r = run_capacity(planning->turn->txn, request, cluster, &capacity);
 
-    if (r == 0 && capacity.count > 0) /* A strategy's pools are all Fargate's, or none is. */
-        r = capacity_is_shared(planning->turn->txn, capacity.shares[0].pool, &is_shared);
     if (r == 0 && request->network_configuration)
         r = vpc_choice_read(planning->turn->txn, vpc_names_of(request->network_configuration),
                             &network);
@@ -132,7 +130,7 @@ static int place_run_task(struct planning *planning, const Ecs__RunTaskRequest *
         place(planning->turn->view,
               &(struct place_request){
                   .cluster_seq = cluster->seq,
-                  .shared = is_shared,
+                  .shared = capacity_is_shared(&capacity),
                   .cpu = definition->cpu,
                   .memory = definition->memory,
                   .ports = needs.ports,

@@ -14,6 +14,7 @@
 #include "server/manager/planning/task_needs.h"
 #include "server/manager/planning/view_service.h"
 #include "server/model/task/attributes.h"
+#include "server/model/task/provider.h"
 #include "server/model/task/target_health.h"
 #include "server/model/task/task_network.h"
 
@@ -37,13 +38,14 @@ static void set_availability(struct view_worker *put, const State__Worker *worke
 }
 
 static void put_worker(struct view *view, const State__Worker *worker,
-                       const State__WorkerUsage *usage, State__ZoneStatus zone, bool is_shared)
+                       const State__WorkerUsage *usage, State__ZoneStatus zone)
 {
     struct view_port *ports = ports_of(usage->ports, usage->n_ports);
     struct view_quantity *used = quantities_of(usage->resources, usage->n_resources);
     struct view_worker put = {
         .seq = worker->seq,
-        .cluster_seq = is_shared ? VIEW_EVERY_CLUSTER : worker->cluster_seq,
+        .cluster_seq = provider_is_fargate(worker->capacity_provider) ? VIEW_EVERY_CLUSTER
+                                                                      : worker->cluster_seq,
         .id = worker->id,
         .zone = worker->zone,
         .pool = worker->capacity_provider,
@@ -85,17 +87,14 @@ static int feed_worker(struct view *view, struct txn *txn, uint64_t seq)
     State__Worker *worker = NULL;
     State__WorkerUsage *usage = NULL;
     State__ZoneStatus zone;
-    bool is_shared = false;
     int r = table_worker(txn, seq, &worker);
 
     if (r == 0)
         r = table_worker_usage(txn, seq, &usage);
     if (r == 0)
         r = table_zone_status(txn, worker->zone, &zone);
-    if (r == 0)
-        r = capacity_is_shared(txn, worker->capacity_provider, &is_shared);
     if (r == 0) {
-        put_worker(view, worker, usage, zone, is_shared);
+        put_worker(view, worker, usage, zone);
     } else if (r == TABLE_ABSENT) {
         view_remove_worker(view, seq);
         r = 0;
@@ -343,8 +342,6 @@ static int each_service(void *context, const State__Service *service)
     return view_service_put(walk->view, walk->txn, service);
 }
 
-/* Feed all workers and services. The cluster's level determines which clusters a worker serves, and
- * so where services find capacity. */
 static int feed_workers_and_services(struct view *view, struct txn *txn)
 {
     struct service_walk walk = {view, txn};
@@ -389,8 +386,6 @@ int view_feed(struct view *view, struct txn *txn, const struct feed_time *time,
                 r = feed_usage(view, txn, change->seq);
             break;
         case CHANGE_LEVEL:
-            r = feed_workers_and_services(view, txn);
-            break;
         case CHANGE_WORKER_LOST:
         case CHANGE_DIFFERS:
         case CHANGE_QUEUE:

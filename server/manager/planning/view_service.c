@@ -193,26 +193,17 @@ static uint64_t grace_ms(const State__Service *service)
                : 0;
 }
 
-/* Call when the arrays no longer move. Below LEVEL_VOLUMES, volumes play no part in placement. */
-static int add_volumes(struct deployments *all)
+/* Call when the arrays no longer move.  */
+static void add_volumes(struct deployments *all)
 {
-    State__Settings *settings = NULL;
-    int r = 0;
-
-    for (size_t i = 0; i < all->count && r >= 0; i++) {
+    for (size_t i = 0; i < all->count; i++) {
         struct mounted *mounted = &all->feeds[i].mounted;
 
         mounted_of(all->feeds[i].definition, mounted);
-        if (mounted->count > 0 && !settings)
-            r = table_settings(all->txn, &settings);
-        if (!settings || settings->level < LEVEL_VOLUMES)
-            continue;
         all->items[i].volumes = (struct view_volumes){all->service->cluster_seq, mounted->names,
                                                       mounted->count, mounted->written_count};
         all->items[i].policy = policy_of_tasks(all->service, mounted);
     }
-    state__settings__free_unpacked(settings, NULL);
-    return r < 0 ? err_up(r) : 0;
 }
 
 /* Put the service together with its members' slots and its waits. */
@@ -248,20 +239,18 @@ static int put_service(struct view *view, struct txn *txn, const State__Service 
                        const struct view_shift *shift)
 {
     struct capacity capacity = {0};
-    bool is_shared = false;
     struct deployments all = {.txn = txn, .service = service, .shift = shift};
     int r = table_deployments(txn, service->seq, add_deployment, &all);
 
     if (r == 0)
-        r = add_volumes(&all);
+        add_volumes(&all);
     if (r == 0)
         r = service_capacity(txn, service->spec, &capacity);
-    if (r == 0 && capacity.count > 0) /* A strategy's pools are all Fargate's, or none is. */
-        r = capacity_is_shared(txn, capacity.shares[0].pool, &is_shared);
     if (r == 0) {
         struct view_service put = {
             .seq = service->seq,
-            .cluster_seq = is_shared ? VIEW_EVERY_CLUSTER : service->cluster_seq,
+            .cluster_seq =
+                capacity_is_shared(&capacity) ? VIEW_EVERY_CLUSTER : service->cluster_seq,
             .name = service->name,
             .status = status_of(service),
             .daemon = service->spec && service->spec->has_scheduling_strategy &&
@@ -282,8 +271,6 @@ static int put_service(struct view *view, struct txn *txn, const State__Service 
             .deployment_count = all.count,
         };
 
-        for (size_t i = 0; i < all.count; i++)
-            all.items[i].rules.stateful = put.tags.members || put.tags.exclusive;
         r = put_with_members(view, txn, service, &put);
     }
     capacity_fini(&capacity);

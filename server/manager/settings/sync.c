@@ -123,8 +123,7 @@ static void report_changes(struct settings_sync *sync, const Operator__StoredSet
         sync->settled_index = status->applied_index;
         return;
     }
-    if (sync->is_reporting || !status->leader || status->level < LEVEL_SETTINGS ||
-        status->role == MEMBER_SPARE)
+    if (sync->is_reporting || !status->leader || status->role == MEMBER_SPARE)
         return;
     sync->is_reporting = true;
     controller_submit(&sync->controller, &report_settings_operation, &new_report(sync)->base,

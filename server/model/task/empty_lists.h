@@ -9,8 +9,6 @@
 
 #include "proto/ecs.pb-c.h"
 
-#define LEVEL_EMPTY_LISTS 3u
-
 /* An entry that is not a path, and sorts after them: the definition's Express service is described
  * without its empty command. */
 #define EMPTY_LISTS_NO_COMMAND "no-command"

@@ -10,8 +10,6 @@
 
 #include "server/base/text.h"
 
-enum { LEVEL_INTERRUPTIONS = 4 }; /* Below it, apply counts them as failures. */
-
 #define REBOOTED_REASON          "The worker's machine was restarted"
 #define SHUTDOWN_REASON          "The worker's machine is shutting down"
 #define LEASE_EXPIRED_PREFIX     "Lease expired: "

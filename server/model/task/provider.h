@@ -14,14 +14,6 @@
 #define PROVIDER_FARGATE "FARGATE"
 #define PROVIDER_SPOT    "FARGATE_SPOT"
 
-/* From this level on (proto/level/level.h) workers in the pools FARGATE and FARGATE_SPOT run tasks
- * of every cluster, not only of the one they registered in. */
-#define LEVEL_SHARED_FARGATE 2u
-
-/* From this level on managed scaling can mark the workers that it drains (state.Worker.scaled_in).
- */
-#define LEVEL_SCALE_IN 2u
-
 enum { PROVIDER_WARMUP_S = 300 }; /* Default instanceWarmupPeriod. */
 
 enum provider_outcome {

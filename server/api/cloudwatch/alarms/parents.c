@@ -11,6 +11,7 @@
 #include "server/api/render.h"
 #include "server/api/state/tables_check_internal.h"
 #include "server/base/rng.h"
+#include "server/migrations/state/levels.h"
 
 enum { DIGEST_BYTES = 16 }; /* Two names do not fit into a key, so the child's name is hashed. */
 
@@ -184,12 +185,8 @@ static int set_entries(struct txn *txn, const State__Alarm *alarm, bool is_prese
 
 int alarm_parents_index(struct apply *a, const State__Alarm *alarm, bool is_present)
 {
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    if (r < 0 || level < LEVEL_ALARM_PARENTS)
-        return err_up(r);
-    return err_up(set_entries(a->txn, alarm, is_present));
+    return apply_is_before(a, LEVEL_ALARM_PARENTS) ? 0
+                                                   : err_up(set_entries(a->txn, alarm, is_present));
 }
 
 int alarm_parents_build_index(struct apply *a)
@@ -254,7 +251,8 @@ int check_alarm_parents(struct tables_check *check)
     const State__Alarm *alarm;
     int r = table_settings(check->txn, &settings);
 
-    while (r == 0 && settings->level >= LEVEL_ALARM_PARENTS && scan_next(&scan, &alarm))
+    while (r == 0 && !settings_are_before(settings, LEVEL_ALARM_PARENTS) &&
+           scan_next(&scan, &alarm))
         r = check_entries(check, alarm);
     return err_up(r < 0 ? r : scan.error);
 }

@@ -11,8 +11,6 @@
 #include "server/api/cloudwatch/alarms/rule.h"
 #include "server/api/state/apply_internal.h"
 
-enum { LEVEL_ALARM_PARENTS = 3 };
-
 /* Iterate over the names of an alarm's parents, in order. `each` returns the same values as in
  * other walks. */
 int alarm_parents(struct txn *txn, const char *child,

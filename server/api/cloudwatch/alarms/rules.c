@@ -106,12 +106,12 @@ static int add_named(void *context, const char *name)
 static int composites_read(struct apply *a, const char *const *names, size_t count, size_t max,
                            struct composites *out)
 {
-    uint32_t level = 0;
-    int r = apply_level(a, &level);
+    int r = 0;
 
-    *out = (struct composites){.a = a, .max = max, .has_index = level >= LEVEL_ALARM_PARENTS};
-    if (r < 0 || !out->has_index)
-        return err_up(r < 0 ? r : add_all(out));
+    *out = (struct composites){
+        .a = a, .max = max, .has_index = !apply_is_before(a, LEVEL_ALARM_PARENTS)};
+    if (!out->has_index)
+        return err_up(add_all(out));
     for (size_t i = 0; i < count && r >= 0; i++)
         r = add_named(out, names[i]);
     for (size_t i = 0; i < count && r >= 0; i++)

@@ -223,7 +223,7 @@ int change_delete_nat_gateway(struct ec2_change *c, const void *message)
     if (!gateway)
         return APPLY_REFUSED;
     inventory_remove(c->inventory, gateway);
-    if (c->inventory->settings->level >= TOMBSTONE_LEVEL)
+    if (!apply_is_before(c->a, LEVEL_TOMBSTONES))
         tombstone_add(c->inventory, gateway, c->a->now_ms);
     response->nat_gateway_id = gateway->id;
     return 0;

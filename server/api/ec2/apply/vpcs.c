@@ -3,6 +3,7 @@
 #include "server/api/ec2/describe/views.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/base/endian.h"
+#include "server/migrations/state/levels.h"
 
 /* The prefix lengths that AWS allows. */
 enum { IPV4_WIDEST = 16, IPV4_NARROWEST = 28, IPV6_WIDEST = 56, IPV6_NARROWEST = 64 };
@@ -224,11 +225,11 @@ static int assign_block(struct ec2_change *c, Vpc__Resource *subnet, const char 
 /* Adjacent blocks get different zones, in whichever order Terraform creates them. */
 static char *zone_of_block(const struct inventory *inventory, const char *block)
 {
-    enum { LEVEL_SPREADS_SUBNETS = 3 };
     const struct zones *zones = &inventory->zones;
     struct cidr cidr;
 
-    if (inventory->settings->level < LEVEL_SPREADS_SUBNETS || !cidr_parse(block, &cidr))
+    if (settings_are_before(inventory->settings, LEVEL_SPREADS_SUBNETS) ||
+        !cidr_parse(block, &cidr))
         return zones->names[0];
     return zones->names[((be32_get(cidr.bytes) & UINT16_MAX) >> (32 - cidr.prefix)) % zones->count];
 }

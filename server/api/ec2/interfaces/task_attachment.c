@@ -6,12 +6,10 @@
 int attaching_init(struct apply *a, const Ecs__NetworkConfiguration *network, struct attaching *out)
 {
     const Ecs__AwsVpcConfiguration *vpc = network ? network->awsvpc_configuration : NULL;
-    uint32_t level = 0;
-    int r = vpc ? apply_level(a, &level) : 0;
 
     *out = (struct attaching){.network = network};
-    if (r < 0 || !vpc || level < 2)
-        return err_up(r);
+    if (!vpc || apply_is_before(a, LEVEL_ATTACHMENTS))
+        return 0;
     out->applies = true;
     out->wants_public_address =
         vpc->has_assign_public_ip && vpc->assign_public_ip == ECS__ASSIGN_PUBLIC_IP__VALUE__ENABLED;

@@ -64,15 +64,13 @@ static int report_other_vpc(struct apply *a, struct loaded *service, const char 
 
 static int report_private_balancer(struct apply *a, struct loaded *service, const char *group_arn)
 {
-    enum { LEVEL_REPORTS_BALANCER = 3 };
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     scope(vpc_choice_fini) struct vpc_choice choice = {0};
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = apply_is_before(a, LEVEL_REPORTS_BALANCER)
+                ? 0
+                : table_target_group_by_arn(a->txn, group_arn, &group);
 
-    if (r == 0 && level >= LEVEL_REPORTS_BALANCER)
-        r = table_target_group_by_arn(a->txn, group_arn, &group);
     if (group)
         r = table_get(a->txn, &load_balancer_table, key_number(group->load_balancer_seq),
                       &balancer);

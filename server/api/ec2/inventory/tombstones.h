@@ -7,7 +7,7 @@
 
 #include "server/api/ec2/inventory/inventory.h"
 
-enum { TOMBSTONE_LEVEL = 3, TOMBSTONES_MAX = 250, TOMBSTONE_LIFETIME_MS = 3600 * 1000 };
+enum { TOMBSTONES_MAX = 250, TOMBSTONE_LIFETIME_MS = 3600 * 1000 };
 
 /* Record a deletion. Removes the expired tombstones, and the oldest one if there are too many. */
 void tombstone_add(struct inventory *inventory, const Vpc__Resource *resource, uint64_t now_ms);

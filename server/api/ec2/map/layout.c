@@ -14,11 +14,10 @@
 #include "server/api/render.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/task/service_connect.h"
 #include "server/model/task/task_network.h"
 #include "storage/record.h"
-
-enum { LEVEL_NAT_ZONES = 4 };
 
 /* ---- routes */
 
@@ -58,7 +57,7 @@ static bool nat_has_internet_route(const struct inventory *inventory, const char
     return false;
 }
 
-/* Tasks in a default subnet can connect out without a public address, as in 0.1.0. So can all tasks
+/* Tasks in a default subnet can connect out without a public address. So can all tasks
  * over IPv6, since all of AWS's IPv6 addresses are public. A black hole route is kept, because it
  * shadows wider routes. */
 static Network__Route *route_of(struct inventory *inventory, const Vpc__Resource *subnet,
@@ -73,7 +72,7 @@ static Network__Route *route_of(struct inventory *inventory, const Vpc__Resource
     out->internet = kind == KIND_INTERNET_GATEWAY;
     out->nat = kind == KIND_NAT_GATEWAY ? nat_has_internet_route(inventory, route->target_id)
                                         : resource_is_default(subnet) || block_is_ipv6(route->cidr);
-    if (kind == KIND_NAT_GATEWAY && inventory->settings->level >= LEVEL_NAT_ZONES)
+    if (kind == KIND_NAT_GATEWAY && !settings_are_before(inventory->settings, LEVEL_NAT_ZONES))
         out->nat_zone = subnet_of_nat(inventory, route->target_id)->zone;
     return out;
 }
@@ -304,8 +303,7 @@ static int read_layout(struct txn *txn, bool is_for_packing, Network__Layout **o
     layout = (Network__Layout *)message_copy(&layout_of(&inventory)->base);
     layout->aws_speed = inventory.settings->aws_speed;
     r = add_packed(&inventory, is_for_packing, layout);
-    /* Below this level, workers would not be notified of changes to domains. */
-    if (r == 0 && settings && settings->level >= MAP_FIRST_LEVEL)
+    if (r == 0)
         r = add_domains(txn, layout);
     if (r == 0)
         r = HOOKS_CALL(extend_layout, txn, layout);

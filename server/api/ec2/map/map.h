@@ -13,11 +13,7 @@
 #include "server/api/ec2/map/map_cohorts.h"
 #include "server/api/kit/table.h"
 
-enum {
-    MAP_FIRST_LEVEL = 2,
-    MAP_PARTS_LEVEL = 3,      /* From here on, workers receive parts of the map (map_index.h). */
-    MAP_CHANGES_KEPT = 20000, /* A worker that is further behind gets the whole map. */
-};
+enum { MAP_CHANGES_KEPT = 20000 }; /* A worker that is further behind gets the whole map. */
 
 /* Keyed by the task's sequence number, the worker's, and the number of the change. */
 extern const struct record_table map_member_table, map_peer_table, map_change_table;
@@ -78,7 +74,7 @@ int map_add_nodes(struct txn *txn, Network__Layout *layout);
 
 /* Return whether a change to a worker's record changes its load balancer nodes. `before` is NULL
  * for a new worker. */
-bool map_nodes_differ(const State__Worker *before, const State__Worker *after, uint32_t level);
+bool map_nodes_differ(const State__Worker *before, const State__Worker *after, bool with_ipv6);
 
 /* Get a task's member address. Return false if it has none yet or any more, or if it is a plain
  * process, whose loopback address is never filtered. */

@@ -31,7 +31,7 @@ struct map_index {
 
 enum { MAP_INDEX_LOADING = 1 };
 
-/* Catch up with the tables, which must be at MAP_PARTS_LEVEL. A new index reads `step_count`
+/* Catch up with the tables. A new index reads `step_count`
  * members in each call, and returns MAP_INDEX_LOADING until it has all. A failure empties the
  * index. */
 int map_index_update(struct map_index *index, struct txn *txn, size_t step_count);

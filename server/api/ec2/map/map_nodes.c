@@ -152,7 +152,7 @@ static bool have_same_ipv6(const State__Worker *before, const State__Worker *aft
     return previous && current ? strcmp(previous, current) == 0 : previous == current;
 }
 
-bool map_nodes_differ(const State__Worker *before, const State__Worker *after, uint32_t level)
+bool map_nodes_differ(const State__Worker *before, const State__Worker *after, bool with_ipv6)
 {
     const char *previous = node_addresses_if_active(before),
                *current = node_addresses_if_active(after);
@@ -160,5 +160,5 @@ bool map_nodes_differ(const State__Worker *before, const State__Worker *after, u
     if (!previous || !current)
         return previous != current;
     return strcmp(previous, current) != 0 || strcmp(before->zone, after->zone) != 0 ||
-           (level >= LEVEL_DUALSTACK && !have_same_ipv6(before, after));
+           (with_ipv6 && !have_same_ipv6(before, after));
 }

@@ -243,13 +243,11 @@ static void free_texts(char **texts, size_t count)
 /* Give the service the names and the security groups of this task. */
 static int copy_names(struct apply *a, const State__Task *task, Network__VirtualService *service)
 {
-    enum { LEVEL_CONTAINER_NAMES = 4 };
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
-    uint32_t level = 0;
-    int r = task->attachment ? apply_level(a, &level) : 0;
+    int r;
 
-    if (r < 0 || level < LEVEL_CONTAINER_NAMES)
-        return err_up(r);
+    if (!task->attachment || apply_is_before(a, LEVEL_CONTAINER_NAMES))
+        return 0;
     r = table_task_definition(a->txn, task->family, task->revision, &definition);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
@@ -268,15 +266,12 @@ static int copy_names(struct apply *a, const State__Task *task, Network__Virtual
  * connections while none is ready. */
 static int resolve_not_healthy(struct apply *a, const State__Task *task, struct entry *entry)
 {
-    enum { LEVEL_DOCKER_LABELS = 4 };
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
-    uint32_t level = 0;
-    int r;
+    int r = 0;
 
     if (entry->list != NOT_HEALTHY)
         return 0;
-    r = apply_level(a, &level);
-    if (r == 0 && level >= LEVEL_DOCKER_LABELS)
+    if (!apply_is_before(a, LEVEL_CONTAINER_NAMES))
         r = table_task_definition(a->txn, task->family, task->revision, &definition);
     entry->list =
         definition && definition->spec && definition_has_label(definition->spec, HEALTH_CHECK_LABEL)

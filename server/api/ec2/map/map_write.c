@@ -105,11 +105,8 @@ static int change(struct apply *a, Network__ChangeKind kind, uint64_t seq,
 
 int map_record_layout_change(struct apply *a)
 {
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    if (r < 0 || level < MAP_FIRST_LEVEL)
-        return err_up(r);
+    if (apply_is_before(a, LEVEL_NETWORK_MAP))
+        return 0;
     return err_up(append_to_journal(a, NETWORK__CHANGE_KIND__CHANGE_LAYOUT, 0));
 }
 
@@ -128,12 +125,11 @@ static int add_to_batch(struct apply *a, const State__Task *task, Network__Membe
     return err_up(table_put_at(a->txn, &map_member_table, key_number(task->seq), member));
 }
 
-static int remove_member(struct apply *a, uint32_t level, uint64_t seq,
-                         const Network__Member *member)
+static int remove_member(struct apply *a, uint64_t seq, const Network__Member *member)
 {
     int r;
 
-    if (level < MAP_PARTS_LEVEL)
+    if (apply_is_before(a, LEVEL_MAP_PARTS))
         return err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_MEMBER, seq, NULL));
     r = prepare_batch(a);
     if (r < 0)
@@ -145,7 +141,7 @@ static int remove_member(struct apply *a, uint32_t level, uint64_t seq,
 
 /* A task that was placed before level 2 has no attachment; it is in the default subnet and
  * group. */
-static int add_member(struct apply *a, uint32_t level, const State__Task *task, uint32_t address)
+static int add_member(struct apply *a, const State__Task *task, uint32_t address)
 {
     Network__Attachment defaults = NETWORK__ATTACHMENT__INIT;
     Network__Member member = NETWORK__MEMBER__INIT;
@@ -166,7 +162,7 @@ static int add_member(struct apply *a, uint32_t level, const State__Task *task, 
         defaults.n_group_ids = 1;
         member.attachment = &defaults;
     }
-    if (level >= MAP_PARTS_LEVEL)
+    if (!apply_is_before(a, LEVEL_MAP_PARTS))
         return err_up(add_to_batch(a, task, &member));
     return err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_MEMBER, task->seq, &member.base));
 }
@@ -177,22 +173,19 @@ int map_update_task(struct apply *a, const State__Task *task, const State__TaskS
 {
     bool ends = after->state == STATE__TASK_STATE__TASK_STOPPED;
     scope(message_free) ProtobufCMessage *member = NULL;
-    uint32_t level, address = 0;
+    uint32_t address = 0;
     bool joins = !ends && !map_task_address(before, &address) && map_task_address(after, &address);
-    int r;
+    int r = 0;
 
-    if (!joins && !(ends && after->interface))
+    if ((!joins && !(ends && after->interface)) || apply_is_before(a, LEVEL_NETWORK_MAP))
         return 0;
-    r = apply_level(a, &level);
-    if (r < 0 || level < MAP_FIRST_LEVEL)
-        return err_up(r);
     if (before->interface)
         r = table_get(a->txn, &map_member_table, key_number(task->seq), &member);
     if (r < 0)
         return err_up(r);
     if (joins)
-        return member ? 0 : err_up(add_member(a, level, task, address));
-    return member ? err_up(remove_member(a, level, task->seq, (Network__Member *)member)) : 0;
+        return member ? 0 : err_up(add_member(a, task, address));
+    return member ? err_up(remove_member(a, task->seq, (Network__Member *)member)) : 0;
 }
 
 static int add_running_task(void *context, struct txn *txn, uint64_t seq)
@@ -208,7 +201,7 @@ static int add_running_task(void *context, struct txn *txn, uint64_t seq)
         r = table_task(txn, seq, (State__Task **)&task);
     if (r != 0)
         return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-    return err_up(add_member(context, MAP_FIRST_LEVEL, (State__Task *)task, address));
+    return err_up(add_member(context, (State__Task *)task, address));
 }
 
 static int add_tasks_of_worker(void *context, struct txn *txn, uint64_t seq)
@@ -271,13 +264,10 @@ static int update_peer(struct apply *a, const State__Worker *worker)
 int map_update_worker(struct apply *a, const State__Worker *worker)
 {
     const State__Worker *before = NULL;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = read_worker(a, worker->seq, &before);
 
-    if (r == 0)
-        r = read_worker(a, worker->seq, &before);
-    if (r >= 0)
-        r = map_nodes_differ(before, worker, level) ? map_record_layout_change(a) : 0;
+    if (r >= 0 && map_nodes_differ(before, worker, !apply_is_before(a, LEVEL_DUALSTACK)))
+        r = map_record_layout_change(a);
     return err_up(r < 0 ? r : update_peer(a, worker));
 }
 

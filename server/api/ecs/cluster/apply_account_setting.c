@@ -22,11 +22,10 @@ static size_t collect_other_settings(const State__Settings *current, const char 
     return count;
 }
 
-/* Version 0.2.0 only accepts "off" for tagResourceAuthorization. */
-static bool is_known_at(uint32_t level, const char *name, const char *value)
+static bool is_supported(struct apply *a, const char *name, const char *value)
 {
-    return level >= LEVEL_STRICT_POLICIES || strcmp(name, "tagResourceAuthorization") != 0 ||
-           !text_same(value, "on");
+    return !apply_is_before(a, LEVEL_STRICT_POLICIES) ||
+           strcmp(name, "tagResourceAuthorization") != 0 || !text_same(value, "on");
 }
 
 /* A NULL `value` removes the setting, so that its default applies. */
@@ -44,7 +43,7 @@ static int store_setting(struct apply *a, const char *name, const char *value)
     if (!a->settings || !setting || (value && !account_setting_accepts(setting, value)))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "The account setting's name or value is invalid.");
-    if (!is_known_at(current->level, name, value))
+    if (!is_supported(a, name, value))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "%s can be set to %s only after all managers have been upgraded.", name,
                             value);

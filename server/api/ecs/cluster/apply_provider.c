@@ -66,14 +66,13 @@ static int put_provider(struct apply *a, const State__CapacityProvider *provider
 /* Remove the record of the oldest deleted provider. Return TABLE_ABSENT if none can be removed. */
 static int forget_deleted_provider(struct apply *a)
 {
-    enum { LEVEL_FORGOTTEN_PROVIDERS = 4 };
     scope(scan_fini) struct scan scan = scan_all(a->txn, &capacity_provider_table);
     scope(capacity_provider_record_free) State__CapacityProvider *oldest = NULL;
     const State__CapacityProvider *provider;
-    uint32_t level = 0;
 
-    scan.error = apply_level(a, &level);
-    while (level >= LEVEL_FORGOTTEN_PROVIDERS && scan_next(&scan, &provider)) {
+    if (apply_is_before(a, LEVEL_FORGOTTEN_PROVIDERS))
+        return TABLE_ABSENT;
+    while (scan_next(&scan, &provider)) {
         if (!provider->active && (!oldest || provider->created_ms < oldest->created_ms)) {
             capacity_provider_record_free(oldest);
             oldest = scan_take(&scan);
@@ -274,9 +273,9 @@ static int count_tasks(void *context, struct txn *txn, uint64_t seq)
     return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
-/* Fargate workers run tasks of every cluster. So search the cluster's tasks or, from level 3 on,
- * those of these workers if they are fewer. */
-static int find_fargate_task(struct apply *a, uint32_t level, struct usage_search *search)
+/* Fargate workers run tasks of every cluster. So search the cluster's tasks, or those of these
+ * workers if they are fewer. */
+static int find_fargate_task(struct apply *a, struct usage_search *search)
 {
     scope(cluster_count_record_free) State__ClusterCount *count = NULL;
     struct pool_walk walk = {search, search->name, each_fargate_task};
@@ -287,7 +286,8 @@ static int find_fargate_task(struct apply *a, uint32_t level, struct usage_searc
         r = table_workers_containing(a->txn, walk.pool, count_tasks, &in_pool);
     if (r < 0)
         return err_up(r);
-    if (level < 3 || !count || in_pool >= count->running_tasks + count->pending_tasks)
+    if (apply_is_before(a, LEVEL_FARGATE_SEARCH) || !count ||
+        in_pool >= count->running_tasks + count->pending_tasks)
         return err_up(
             table_tasks_of_cluster(a->txn, search->cluster_seq, false, 0, each_task, search));
     return in_pool == 0 ? 0
@@ -313,15 +313,12 @@ static int check_unused(struct apply *a, const State__Cluster *cluster, const ch
 {
     struct usage_search search = {.name = name, .cluster_seq = cluster->seq};
     uint64_t service_seq = 0;
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    if (r == 0)
-        r = references_first(a->txn, (struct reference){SERVICE_USES_PROVIDER, name, cluster->seq},
+    int r = references_first(a->txn, (struct reference){SERVICE_USES_PROVIDER, name, cluster->seq},
                              &service_seq);
+
     if (r == 0 && !service_seq)
-        r = level >= LEVEL_SHARED_FARGATE && provider_is_fargate(name)
-                ? find_fargate_task(a, level, &search)
+        r = provider_is_fargate(name) && !apply_is_before(a, LEVEL_SHARED_FARGATE)
+                ? find_fargate_task(a, &search)
                 : find_task_of_pool(a, &search);
     if (r < 0)
         return err_up(r);

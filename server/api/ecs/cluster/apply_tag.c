@@ -11,8 +11,6 @@
 #include "server/api/state/tables_write.h"
 #include "server/model/task/service_tags.h"
 
-enum { LEVEL_PROVIDER_AND_SET_TAGS = 3 };
-
 static int invalid(struct apply *a, const char *text)
 {
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
@@ -29,15 +27,12 @@ static int find(struct apply *a, const char *arn, struct tagged *out)
         [ARN_CONTAINER_INSTANCE] = "container instance",
     };
     scope(arn_resource_fini) struct arn_resource resource = {0};
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r;
 
-    if (r < 0)
-        return err_up(r);
     if (arn_parse_resource(arn, &resource) == ARN_MALFORMED)
         return invalid(a, "Invalid arn syntax");
     if ((resource.kind == ARN_CAPACITY_PROVIDER || resource.kind == ARN_TASK_SET) &&
-        level < LEVEL_PROVIDER_AND_SET_TAGS)
+        apply_is_before(a, LEVEL_PROVIDER_AND_SET_TAGS))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "Tagging a %s requires cluster level %d.", names[resource.kind],
                             LEVEL_PROVIDER_AND_SET_TAGS);

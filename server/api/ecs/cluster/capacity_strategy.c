@@ -38,18 +38,13 @@ int strategy_check(struct apply *a, const State__Cluster *cluster, struct strate
 
 int strategy_check_usable(struct apply *a, struct strategy strategy)
 {
-    enum { LEVEL_CHECKS_WEIGHTS = 3 };
-    uint32_t level;
-    int r;
-
     if (strategy.count < 2)
         return 0;
     for (size_t i = 0; i < strategy.count; i++)
         if (strategy.items[i]->weight > 0)
             return 0;
-    r = apply_level(a, &level);
-    if (r < 0 || level < LEVEL_CHECKS_WEIGHTS)
-        return err_up(r);
+    if (apply_is_before(a, LEVEL_CHECKED_WEIGHTS))
+        return 0;
     return invalid(a, "No capacity provider in the cluster's default strategy has a weight greater "
                       "than 0. Specify a launchType or a capacityProviderStrategy.");
 }

@@ -12,8 +12,6 @@
 
 #define invalid(a, ...) apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, __VA_ARGS__)
 
-enum { LEVEL_SHIFTS_CALLS = 3 };
-
 /* ---- namespaces */
 
 /* Copy a string into the command's memory, for use as one of its members. */
@@ -33,7 +31,7 @@ int connect_resolve_default(struct apply *a, Ecs__ClusterServiceConnectDefaultsR
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || settings->level < 2 || !defaults || !defaults->namespace_ ||
+    if (r < 0 || apply_is_before(a, LEVEL_CONNECT) || !defaults || !defaults->namespace_ ||
         !*defaults->namespace_ || strchr(defaults->namespace_, '/') ||
         strlen(defaults->namespace_) > LIMIT_DISCOVERY_NAME_CHARS)
         return err_up(r);
@@ -85,20 +83,15 @@ static bool is_bare_disable(const Ecs__ServiceConnectConfiguration *config)
            config->n_services == 0 && !config->log_configuration;
 }
 
-int connect_normalize_removal(struct apply *a, const Ecs__CreateServiceRequest *spec,
-                              Ecs__ServiceConnectConfiguration *config)
+void connect_normalize_removal(struct apply *a, const Ecs__CreateServiceRequest *spec,
+                               Ecs__ServiceConnectConfiguration *config)
 {
     const Ecs__ServiceConnectConfiguration *before =
         spec ? spec->service_connect_configuration : NULL;
-    uint32_t level;
-    int r;
 
-    if (!config || !before || !is_bare_disable(config) || is_bare_disable(before))
-        return 0;
-    r = apply_level(a, &level);
-    if (r == 0 && level >= 2)
+    if (config && before && is_bare_disable(config) && !is_bare_disable(before) &&
+        !apply_is_before(a, LEVEL_CONNECT))
         config->has_enabled = false;
-    return err_up(r);
 }
 
 /* ---- checks */
@@ -106,16 +99,13 @@ int connect_normalize_removal(struct apply *a, const Ecs__CreateServiceRequest *
 int connect_check_rollouts(struct apply *a, const Ecs__CreateServiceRequest *spec)
 {
     const Ecs__DeploymentConfiguration *rollouts = spec->deployment_configuration;
-    uint32_t level;
-    int r;
 
     if (!connect_is_on(spec))
         return 0;
     if (service_is_external(spec) || service_is_code_deploy(spec))
         return invalid(a, "Service Connect needs the deployment controller ECS.");
-    r = apply_level(a, &level);
-    if (r < 0 || level >= LEVEL_SHIFTS_CALLS)
-        return err_up(r);
+    if (!apply_is_before(a, LEVEL_SHIFTS_CALLS))
+        return 0;
     if (spec->service_connect_configuration->n_services > 0 && rollouts && rollouts->has_strategy &&
         rollouts->strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_UNSUPPORTED_FEATURE,

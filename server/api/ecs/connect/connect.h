@@ -30,8 +30,8 @@ static inline bool connect_is_shown(const Ecs__CreateServiceRequest *spec)
 /* Terraform removes a configuration with an update that has only `enabled: false`, and expects to
  * see none afterwards. If the service has more than that configured, this empties such a `config`,
  * which may be NULL. */
-int connect_normalize_removal(struct apply *a, const Ecs__CreateServiceRequest *spec,
-                              Ecs__ServiceConnectConfiguration *config);
+void connect_normalize_removal(struct apply *a, const Ecs__CreateServiceRequest *spec,
+                               Ecs__ServiceConnectConfiguration *config);
 
 bool connect_is_discovery_name(const char *name);
 bool connect_is_dns_name(const char *name);

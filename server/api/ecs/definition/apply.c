@@ -20,7 +20,6 @@ enum {
     /* Limited because each is checked against the ports in use on a worker. */
     HOST_PORTS_MAX = 1000,
     FAMILIES_MAX = 100000, /* Beyond this, a family is forgotten with its last revision. */
-    LEVEL_FAMILIES_MAX = 4,
 };
 
 static int refuse_client(struct apply *a, const char *text)
@@ -207,16 +206,15 @@ int apply_delete_task_definitions(struct apply *a, const void *message)
 int apply_remove_task_definitions(struct apply *a, const void *message)
 {
     const Command__RemoveTaskDefinitions *body = message;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    const size_t families_max = apply_is_before(a, LEVEL_FAMILIES_MAX) ? SIZE_MAX : FAMILIES_MAX;
+    int r = 0;
 
     for (size_t i = 0; i < body->n_task_definitions && r >= 0; i++) {
         scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
 
         r = find_numbered(a, body->task_definitions[i], &definition);
         if (r == 0 && definition->delete_requested_ms)
-            r = table_del_task_definition(a->txn, definition,
-                                          level >= LEVEL_FAMILIES_MAX ? FAMILIES_MAX : SIZE_MAX);
+            r = table_del_task_definition(a->txn, definition, families_max);
     }
     return r < 0 ? err_up(r) : 0;
 }

@@ -346,8 +346,8 @@ static const State__Wait *find_wait(const State__Waits *waits, const State__Wait
 static int set_waits(struct apply *a, struct loaded *service, State__Waits *waits)
 {
     State__Service *record = service->service;
-    uint32_t level = 0;
-    int r = apply_level(a, &level);
+    const bool is_exact = !apply_is_before(a, LEVEL_EXACT_WAITS);
+    int r = 0;
 
     for (size_t i = 0; i < waits->n_items && r == 0; i++) {
         const State__Wait *known = find_wait(record->waits, waits->items[i]);
@@ -355,7 +355,7 @@ static int set_waits(struct apply *a, struct loaded *service, State__Waits *wait
 
         waits->items[i]->since_ms = known ? known->since_ms : a->now_ms;
         if (!known)
-            r = wait_text(a->txn, record, waits->items[i], level, &text);
+            r = wait_text(a->txn, record, waits->items[i], is_exact, &text);
         if (text)
             r = service_add_event(a, service, "", text);
     }

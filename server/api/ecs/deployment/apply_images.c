@@ -16,8 +16,6 @@
 #include "server/base/text.h"
 #include "server/model/task/docker_labels.h"
 
-enum { LEVEL_IMAGES = 2, LEVEL_INHERITED_IMAGES = 4 };
-
 static const State__ImageDigest *find_image(const State__ServiceRevision *revision,
                                             const char *container)
 {
@@ -113,15 +111,12 @@ int images_pin(struct apply *a, const struct task_pair *pair, State__TaskStatus 
 {
     scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     const State__Task *task = pair->task;
-    const State__Settings *settings;
     int r;
 
     if (task->service_seq == 0 || pair->status->state >= STATE__TASK_STATE__TASK_RUNNING ||
-        !has_images(after))
+        !has_images(after) || apply_is_before(a, LEVEL_IMAGES))
         return 0;
-    r = apply_settings(a, &settings);
-    if (r == 0 && settings->level >= LEVEL_IMAGES)
-        r = table_service_revision(a->txn, task->service_seq, task->deployment_seq, &revision);
+    r = table_service_revision(a->txn, task->service_seq, task->deployment_seq, &revision);
     if (r < 0 || !revision)
         return r < 0 ? err_up(r) : 0;
     return err_up(record_digests(a, task, after, revision));
@@ -133,10 +128,9 @@ int images_inherit(struct apply *a, State__ServiceRevision *revision)
     scope(scan_fini) struct scan scan =
         scan_rollouts(a->txn, &service_revision_table, revision->service_seq);
     const State__ServiceRevision *earlier;
-    uint32_t level = 0;
-    int r = apply_level(a, &level);
+    int r = 0;
 
-    if (r == 0 && level >= LEVEL_INHERITED_IMAGES)
+    if (!apply_is_before(a, LEVEL_INHERITED_IMAGES))
         r = table_task_definition(a->txn, revision->family, revision->revision, &definition);
     if (!definition || !docker_label_of_first(definition->spec, IMAGE_DIGEST_LABEL))
         return r < 0 ? err_up(r) : 0;

@@ -100,11 +100,10 @@ static int report_missing_role(struct apply *a, struct loaded *service, uint64_t
     scope(identity_record_free) State__Identity *role = NULL;
     scope(text_free) char *text = NULL;
     struct loaded *before;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r;
 
-    if (r < 0 || level < 2 || !*role_of(definition))
-        return err_up(r);
+    if (!*role_of(definition) || apply_is_before(a, LEVEL_IDENTITIES))
+        return 0;
     r = task_role(a->txn, role_of(definition), &role);
     if (r <= 0)
         return err_up(r);

@@ -108,14 +108,12 @@ static int find_source(const struct group_choice *b, const char *rule, const cha
 static int starts_in_place(const struct group_choice *b, const char *rule, const char *source,
                            const char *target, bool *out)
 {
-    enum { LEVEL_STARTS_IN_PLACE = 3 };
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(forward_fini) struct forward forward = {0};
-    uint32_t level;
-    int r = apply_level(b->a, &level);
+    int r;
 
-    if (r < 0 || level < LEVEL_STARTS_IN_PLACE)
-        return err_up(r);
+    if (apply_is_before(b->a, LEVEL_STARTS_IN_PLACE))
+        return 0;
     r = forward_find(b->a->txn, rule, &forward);
     if (r == 0)
         r = table_target_group_by_arn(b->a->txn, source, &group);

@@ -3,8 +3,6 @@
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/elbv2/listener/forward_share.h"
 
-enum { LEVEL_UNFINISHED_SOURCE = 2 };
-
 struct search {
     struct apply *a;
     uint64_t completed_seq;
@@ -47,10 +45,9 @@ int shift_source_find(struct apply *a, const State__Service *service, struct shi
 {
     const struct shift_source completed = {.seq = service->completed_deployment_seq};
     struct search search = {.a = a, .completed_seq = completed.seq, .best = completed};
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = 0;
 
-    if (r == 0 && level >= LEVEL_UNFINISHED_SOURCE)
+    if (!apply_is_before(a, LEVEL_UNFINISHED_SOURCE))
         r = table_deployments(a->txn, service->seq, each_deployment, &search);
     *out = search.completed_runs ? completed : search.best;
     return err_up(r);

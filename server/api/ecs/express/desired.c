@@ -190,7 +190,7 @@ static void mark_omitted_command(const struct render *render,
     if (spec->n_empty_lists > 0 &&
         text_equals(spec->empty_lists[spec->n_empty_lists - 1], EMPTY_LISTS_NO_COMMAND))
         free(spec->empty_lists[--spec->n_empty_lists]);
-    if (!container->command && render->settings->level >= LEVEL_EMPTY_LISTS && render->user_agent &&
+    if (!container->command && render->user_agent &&
         strstr(render->user_agent, "terraform-provider-aws/"))
         ADD(spec, empty_lists, mem_string(EMPTY_LISTS_NO_COMMAND));
 }

@@ -7,7 +7,7 @@
 
 #define BALANCER_GROUP "%s-lb"
 
-enum { LEVEL_EXPRESS_GROUPS = 3, TASK_GROUPS_MAX = 5 };
+enum { TASK_GROUPS_MAX = 5 };
 
 /* ---- creating. Each function returns a request in the inventory's arena, or NULL. */
 
@@ -98,8 +98,7 @@ int express_groups_compose(const struct render *render, const struct express *cu
     const Vpc__Resource *group;
     int r;
 
-    if (render->settings->level < LEVEL_EXPRESS_GROUPS || !vpc || !desired->vpc.has_custom_group ||
-        vpc->n_security_groups >= TASK_GROUPS_MAX)
+    if (!vpc || !desired->vpc.has_custom_group || vpc->n_security_groups >= TASK_GROUPS_MAX)
         return 0;
     r = inventory_read(&inventory, render->txn, render->settings);
     if (r < 0)
@@ -156,10 +155,9 @@ int express_groups_release(struct apply *a, const State__Service *service)
 {
     scope(cluster_record_free) State__Cluster *cluster = NULL;
     char name[BALANCING_NAME_CHARS + 1];
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = 0;
 
-    if (r == 0 && level >= LEVEL_EXPRESS_GROUPS)
+    if (!apply_is_before(a, LEVEL_EXPRESS_GROUPS))
         r = table_cluster(a->txn, service->cluster_seq, &cluster);
     if (!cluster || !express_is(cluster->name, service))
         return r < 0 ? err_up(r) : 0;

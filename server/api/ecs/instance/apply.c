@@ -140,20 +140,18 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     return err_up(r);
 }
 
-/* Load a worker by name or id. A reinstalled machine has two records. From level 3, its name means
+/* Load a worker by name or id. A reinstalled machine has two records. Its name means
  * the connected one, except for a removal, where the operator more likely means the other. */
 static int load_by_name(struct apply *a, const char *name, bool is_removal, struct loaded **out)
 {
     struct name_search name_search = {.name = name, .inactive_too = is_removal};
-    uint32_t level = 0;
     int r = table_workers_containing(a->txn, name, each_worker, &name_search);
 
     free(name_search.connected_address);
-    if (r == 0 && name_search.count > 1 && name_search.connected_count == 1 && !is_removal)
-        r = apply_level(a, &level);
     if (r < 0)
         return err_up(r);
-    if (level >= 3)
+    if (name_search.count > 1 && name_search.connected_count == 1 && !is_removal &&
+        !apply_is_before(a, LEVEL_CONNECTED_WORKER))
         return err_up(load_worker(a, name_search.connected_seq, out));
     if (name_search.count == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,

@@ -83,16 +83,15 @@ static int check_group(struct apply *a, const char *id)
                  : err_up(r);
 }
 
-/* From level 2, this attribute names the worker's security groups. Refuse groups that would not
+/* This attribute names the worker's security groups. Refuse groups that would not
  * actually filter, so that nobody relies on them. */
 static int check_groups(struct apply *a, const State__Worker *worker, const char *value)
 {
     struct worker_groups groups;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = 0;
 
-    if (r < 0 || level < 2)
-        return err_up(r);
+    if (apply_is_before(a, LEVEL_ATTACHMENTS))
+        return 0;
     if (!value || !worker_groups_parse(value, &groups))
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "The attribute " WORKER_GROUPS_ATTRIBUTE

@@ -421,11 +421,10 @@ static int check_merged(struct apply *a, const State__Service *service,
                         const Ecs__UpdateServiceRequest *request)
 {
     State__Service after = *service;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = 0;
 
-    if (r < 0 || level < 2)
-        return err_up(r);
+    if (apply_is_before(a, LEVEL_CHECKED_UPDATES))
+        return 0;
     if (service_is_code_deploy(service->spec))
         r = check_code_deploy(a, service, request);
     if (r != 0)
@@ -524,8 +523,8 @@ int apply_update_service(struct apply *a, const void *message)
     if (r == 0)
         r = connect_choose_namespace(a, cluster, body->request->service_connect_configuration);
     if (r == 0)
-        r = connect_normalize_removal(a, service->service->spec,
-                                      body->request->service_connect_configuration);
+        connect_normalize_removal(a, service->service->spec,
+                                  body->request->service_connect_configuration);
     if (r == 0)
         r = check_merged(a, service->service, body->request);
     if (r == 0)

@@ -108,17 +108,11 @@ static int check_scale(struct apply *a, const Ecs__Scale *scale)
 }
 
 /* Set a task set's share. A NULL `scale`, or one without a value, means 0. */
-static int scale_to(struct apply *a, State__Deployment *set, const Ecs__Scale *scale)
+static void scale_to(struct apply *a, State__Deployment *set, const Ecs__Scale *scale)
 {
     double percent = scale && scale->has_value ? scale->value : 0;
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    if (r < 0)
-        return err_up(r);
     set->scale_permyriad = (uint32_t)(percent * 100 + 0.5);
-    set->scale_percent = level >= 2 ? percent : 0;
-    return 0;
+    set->scale_percent = apply_is_before(a, LEVEL_EXACT_SCALE) ? 0 : percent;
 }
 
 /* ---- CreateTaskSet */
@@ -194,9 +188,8 @@ static int add_set(struct apply *a, struct loaded *service, const Command__Creat
     set.created_ms = a->now_ms;
     set.updated_ms = a->now_ms;
     set.task_set = true;
-    r = scale_to(a, &set, body->request->scale);
-    if (r == 0)
-        r = table_put_deployment(a->txn, &set);
+    scale_to(a, &set, body->request->scale);
+    r = table_put_deployment(a->txn, &set);
     if (r == 0)
         r = record_revision(a, service->service, &set, body->request);
     if (r == 0)
@@ -242,11 +235,11 @@ int apply_create_task_set(struct apply *a, const void *message)
 
 /* ---- UpdateTaskSet */
 
-static int set_scale(struct apply *a, struct loaded *set, const Ecs__Scale *scale)
+static void set_scale(struct apply *a, struct loaded *set, const Ecs__Scale *scale)
 {
     set->deployment->updated_ms = a->now_ms;
     set->changed = true;
-    return err_up(scale_to(a, set->deployment, scale));
+    scale_to(a, set->deployment, scale);
 }
 
 int apply_update_task_set(struct apply *a, const void *message)
@@ -265,10 +258,9 @@ int apply_update_task_set(struct apply *a, const void *message)
         r = find_set(a, service->service, request->task_set, &set);
     if (r == 0 && set->deployment->draining)
         r = invalid(a, "The task set is DRAINING.");
-    if (r == 0)
-        r = set_scale(a, set, request->scale);
     if (r != 0)
         return out_up(r);
+    set_scale(a, set, request->scale);
     reschedule(service);
     return result_set(a, service->service, set->deployment->id);
 }
@@ -304,7 +296,7 @@ int apply_delete_task_set(struct apply *a, const void *message)
         return out_up(r);
     if (!set->deployment->draining) {
         set->deployment->draining = true;
-        r = set_scale(a, set, NULL);
+        set_scale(a, set, NULL);
         if (r < 0)
             return err_up(r);
         if (service->service->primary_deployment_seq == set->seq)

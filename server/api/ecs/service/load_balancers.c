@@ -15,8 +15,6 @@
 #include "server/model/task/task_definition.h"
 #include "server/model/task/task_network.h"
 
-enum { LEVEL_LOAD_BALANCERS = 2 };
-
 #define INVALID COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER
 
 struct load_balancers load_balancers_of_revision(const State__ServiceRevision *revision)
@@ -241,12 +239,11 @@ static int check_count(struct apply *a, struct load_balancers balancers)
 int load_balancers_check(struct apply *a, struct load_balancers balancers,
                          const State__TaskDefinition *definition)
 {
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r;
 
-    if (level < LEVEL_LOAD_BALANCERS || !definition->spec)
-        return err_up(r);
-    r = r == 0 ? check_count(a, balancers) : r;
+    if (!definition->spec || apply_is_before(a, LEVEL_LOAD_BALANCERS))
+        return 0;
+    r = check_count(a, balancers);
     for (size_t i = 0; i < balancers.count && r == 0; i++) {
         if (!balancers.items[i]->target_group_arn || !balancers.items[i]->container_name)
             return apply_refuse(a, INVALID,

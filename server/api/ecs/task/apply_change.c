@@ -299,12 +299,9 @@ static void report_change(struct apply *a, const State__Task *task, const State_
 int task_add(struct apply *a, const State__Task *task, State__TaskStatus *status)
 {
     struct task_writer *writer = &batch_of(a)->writer;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r;
 
-    if (r < 0)
-        return err_up(r);
-    writer->lists.is_compact = level >= LEVEL_COMPACT_TASKS;
+    writer->lists.is_compact = !apply_is_before(a, LEVEL_COMPACT_TASKS);
     status->version = 1;
     status->changed_index = a->index;
     r = count(a, task, NULL, status);

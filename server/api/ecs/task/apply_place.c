@@ -74,18 +74,10 @@ static int check_zone(struct apply *a, const char *zone, const char **out_refusa
     return 0;
 }
 
-/* Set *out to whether the worker accepts tasks of this cluster. */
-static int check_cluster(struct apply *a, const State__Worker *worker, uint64_t cluster_seq,
-                         bool *out)
+static bool serves_cluster(struct apply *a, const State__Worker *worker, uint64_t cluster_seq)
 {
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    if (r < 0)
-        return err_up(r);
-    *out = worker->cluster_seq == cluster_seq ||
-           (level >= LEVEL_SHARED_FARGATE && provider_is_fargate(worker->capacity_provider));
-    return 0;
+    return worker->cluster_seq == cluster_seq || (provider_is_fargate(worker->capacity_provider) &&
+                                                  !apply_is_before(a, LEVEL_SHARED_FARGATE));
 }
 
 /* Check the worker. If the placement is accepted, *out is the worker's record, valid until the
@@ -95,7 +87,6 @@ static int check_worker(struct apply *a, const struct placing *placing, uint64_t
 {
     const State__Worker *worker;
     struct loaded *usage;
-    bool is_ours;
     int r = read_worker(a, worker_seq, &worker);
 
     *out_refusal = "AGENT";
@@ -103,9 +94,8 @@ static int check_worker(struct apply *a, const struct placing *placing, uint64_t
         return 0;
     if (r < 0)
         return err_up(r);
-    r = check_cluster(a, worker, placing->cluster_seq, &is_ours);
-    if (r < 0 || !is_ours)
-        return err_up(r);
+    if (!serves_cluster(a, worker, placing->cluster_seq))
+        return 0;
     r = load_usage(a, worker_seq, &usage);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);

@@ -26,7 +26,6 @@
 #include "server/model/task/task_state.h"
 
 enum {
-    LEVEL_EARLY_ADDRESS = 3, /* A PENDING task's address is stored. */
     /* A start counts as successful once the task has been RUNNING this long. */
     START_SUCCESS_MS = 10 * 1000,
     /* Consecutive failed starts that trigger the service's "unable to start" event. */
@@ -236,12 +235,10 @@ static int handle_stopped(struct apply *a, const State__Task *task,
                           const Command__TaskReport *report, const State__TaskStatus *after)
 {
     enum task_failure failure = failure_of(a, report, after);
-    uint32_t level = 0;
     int r = add_failure_event(a, task, report, after);
 
-    if (r == 0 && is_interruption(after->stopped_reason))
-        r = apply_level(a, &level);
-    if (r < 0 || level >= LEVEL_INTERRUPTIONS)
+    if (r < 0 ||
+        (is_interruption(after->stopped_reason) && !apply_is_before(a, LEVEL_INTERRUPTIONS)))
         return err_up(r);
     r = deployment_failure(a, task, failure);
     if (r == 0 && failure != FAILURE_LATE)
@@ -427,13 +424,12 @@ static int update_in_same_state(struct apply *a, const struct task_pair *pair,
 {
     State__TaskStatus after = *pair->status;
     struct stored_containers stored;
-    uint32_t level = 0;
     bool fails, was_restarted = false, must_stop = false;
-    int r = has_early_address(pair->status, report) ? apply_level(a, &level) : 0;
+    const bool gets_address =
+        has_early_address(pair->status, report) && !apply_is_before(a, LEVEL_EARLY_ADDRESS);
+    int r = gets_address ? set_interface(a, pair->task, report, &after) : 0;
 
-    if (r == 0 && level >= LEVEL_EARLY_ADDRESS)
-        r = set_interface(a, pair->task, report, &after);
-    if (r < 0 || (level < LEVEL_EARLY_ADDRESS && !changes_status(pair->status, report)))
+    if (r < 0 || (!gets_address && !changes_status(pair->status, report)))
         return err_up(r);
     after.silent = false;
     after.health = health_of(report);

@@ -15,14 +15,12 @@
 #include "server/model/task/attributes.h"
 #include "server/model/task/secret_file.h"
 
-enum { LEVEL_SECRET_FILES = 3, LEVEL_SECRET_FILES_NEED_PATH = 4 };
-
 static int invalid(struct apply *a, const char *text)
 {
     return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", text);
 }
 
-/* A 0.1.0 worker would silently run the task without its log router's configuration. */
+/* Such a worker would silently run the task without its log router's configuration. */
 static bool lacks_firelens(const State__Worker *worker, const State__TaskDefinition *definition)
 {
     const Ecs__ContainerDefinition *router =
@@ -35,7 +33,7 @@ static bool lacks_firelens(const State__Worker *worker, const State__TaskDefinit
     return router != NULL;
 }
 
-/* A 0.1.0 worker would give the task an empty directory instead of the file system. */
+/* Such a worker would give the task an empty directory instead of the file system. */
 static bool lacks_file_systems(const State__Worker *worker, const State__TaskDefinition *definition)
 {
     struct efs_attributes needs;
@@ -49,15 +47,14 @@ static bool lacks_file_systems(const State__Worker *worker, const State__TaskDef
     return false;
 }
 
-/* A 0.2.0 worker would set variables instead of mounting files. Managers of 0.3.0 count every
- * name with the prefix as a file. */
-static bool lacks_secret_files(const State__Worker *worker, const State__TaskDefinition *definition,
-                               uint32_t level)
+/* Such a worker would set variables instead of mounting files. */
+static bool lacks_secret_files(struct apply *a, const State__Worker *worker,
+                               const State__TaskDefinition *definition)
 {
-    if (level < LEVEL_SECRET_FILES || !definition->spec ||
+    if (apply_is_before(a, LEVEL_SECRET_FILES) || !definition->spec ||
         attribute_find(worker, SECRET_FILES_ATTRIBUTE))
         return false;
-    return level < LEVEL_SECRET_FILES_NEED_PATH
+    return apply_is_before(a, LEVEL_SECRET_FILE_PATHS)
                ? secret_prefix_is_used(definition->spec, SECRET_FILE_PREFIX)
                : secret_files_are_used(definition->spec);
 }
@@ -68,12 +65,8 @@ static int resolve_instance(struct apply *a, const struct placing *placing, cons
                             uint64_t *out_worker_seq, const char **out_refusal)
 {
     struct loaded *worker;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = find_instance(a, placing->cluster_seq, instance, &worker);
 
-    if (r < 0)
-        return err_up(r);
-    r = find_instance(a, placing->cluster_seq, instance, &worker);
     if (r < 0)
         return err_up(r);
     *out_refusal = NULL;
@@ -85,7 +78,7 @@ static int resolve_instance(struct apply *a, const struct placing *placing, cons
         *out_refusal = "LOCATION";
     else if (lacks_firelens(worker->worker, placing->definition) ||
              lacks_file_systems(worker->worker, placing->definition) ||
-             lacks_secret_files(worker->worker, placing->definition, level))
+             lacks_secret_files(a, worker->worker, placing->definition))
         *out_refusal = "ATTRIBUTE";
     else
         *out_worker_seq = worker->seq;

@@ -105,12 +105,9 @@ static int add_health_events(struct apply *a, const State__Task *task,
 static int is_interrupted(struct apply *a, const State__Task *task, bool *out)
 {
     struct loaded *usage;
-    uint32_t level = 0;
-    int r = apply_level(a, &level);
+    int r = load_usage(a, task->worker_seq, &usage);
 
-    if (r == 0)
-        r = load_usage(a, task->worker_seq, &usage);
-    *out = r == 0 && level >= LEVEL_INTERRUPTIONS && !usage->usage->connected;
+    *out = r == 0 && !usage->usage->connected && !apply_is_before(a, LEVEL_INTERRUPTIONS);
     return r < 0 ? err_up(r) : 0;
 }
 

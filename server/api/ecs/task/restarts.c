@@ -9,8 +9,6 @@
 #include "server/model/task/interruption.h"
 #include "server/model/task/restart_rule.h"
 
-enum { LEVEL_RESTART_RULES = 4 };
-
 /* The rule of a task's first container, and that container in its report, or NULL. */
 struct ruled {
     struct restart_rule rule;
@@ -30,11 +28,10 @@ static int read_rule(struct apply *a, const State__Task *task, const Command__Ta
                      struct ruled *out)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
-    uint32_t level = 0;
-    int r = apply_level(a, &level);
+    int r = 0;
 
     *out = (struct ruled){0};
-    if (r == 0 && level >= LEVEL_RESTART_RULES)
+    if (!apply_is_before(a, LEVEL_RESTART_RULES))
         r = table_task_definition(a->txn, task->family, task->revision, &definition);
     if (definition)
         out->rule = restart_rule_parse(docker_label_of_first(definition->spec, RESTART_LABEL));

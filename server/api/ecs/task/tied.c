@@ -37,22 +37,20 @@ static int read_uses(struct apply *a, const State__TaskDefinition *definition,
                      const State__Task *task, const State__Worker *worker, struct uses *out)
 {
     struct mounted *mounted = &out->mounted;
-    uint32_t level = 0;
     int r;
 
     out->service = NULL;
     out->holding = 0;
     out->untracked = NULL;
     mounted_of(definition, mounted);
-    r = mounted->count ? apply_level(a, &level) : 0;
-    if (r < 0 || level < LEVEL_VOLUMES) {
+    if (mounted->count == 0 || apply_is_before(a, LEVEL_VOLUMES)) {
         mounted->count = 0;
     } else if (worker->cluster_seq != task->cluster_seq) {
         out->untracked = mounted->written_count ? mounted->names[0] : NULL;
         mounted->count = 0;
     }
     if (mounted->count == 0 || task->service_seq == 0)
-        return err_up(r);
+        return 0;
     r = load_service(a, task->service_seq, &out->service);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);

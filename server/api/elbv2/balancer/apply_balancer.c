@@ -125,7 +125,6 @@ int change_create_load_balancer(struct apply *a, const char *id,
 {
     scope(load_balancer_record_free) State__LoadBalancer *record = mem_new(State__LoadBalancer);
     scope(load_balancer_record_free) State__LoadBalancer *existing = NULL;
-    uint32_t level;
     int r = check_new_id(a, id);
 
     state__load_balancer__init(record);
@@ -141,11 +140,10 @@ int change_create_load_balancer(struct apply *a, const char *id,
     if (r <= 0)
         return r < 0 ? err_up(r) : out_up(check_duplicate(a, existing, record->spec));
     r = choose_place(a, &record->place);
-    if (r == 0)
-        r = apply_level(a, &level);
     if (r != 0)
         return out_up(r);
-    record->avoids_floating_addresses = level >= LEVEL_FLOATING_TAG && balancer_is_internal(record);
+    record->avoids_floating_addresses =
+        !apply_is_before(a, LEVEL_FLOATING_TAG) && balancer_is_internal(record);
     record->seq = new_balancing_seq(a);
     record->id = mem_string(id);
     record->created_ms = a->now_ms;

@@ -79,11 +79,10 @@ static int check_target(struct apply *a, const State__TargetGroup *group, const 
  * the zones with workers, and is read on first use. */
 static int check_zone(struct apply *a, const char *zone, struct zones *zones)
 {
-    enum { LEVEL_TARGET_ZONES = 3 };
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || settings->level < LEVEL_TARGET_ZONES || !zone || !*zone ||
+    if (r < 0 || apply_is_before(a, LEVEL_TARGET_ZONES) || !zone || !*zone ||
         text_equals(zone, "all") || strncmp(zone, settings->region, strlen(settings->region)) == 0)
         return err_up(r);
     if (zones->count == 0)

@@ -216,17 +216,14 @@ int forward_store(struct apply *a, struct forward *forward)
 int forward_seek(struct apply *a, const char *arn, struct forward *forward)
 {
     struct balancing_arn parsed = balancing_arn_parse(arn);
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r;
 
-    /* Managers of level 2 store the listener after each rule. */
-    if (r == 0 && level >= 3 && forward->listener &&
+    if (!apply_is_before(a, LEVEL_LISTENER_BATCHES) && forward->listener &&
         rule_arn_is_under(arn, forward->balancer, forward->listener)) {
         forward->action = action_of(forward->listener, &parsed);
         return forward->action ? 0 : TABLE_ABSENT;
     }
-    if (r == 0)
-        r = forward_store(a, forward);
+    r = forward_store(a, forward);
     forward_fini(forward);
     *forward = (struct forward){0};
     return r < 0 ? err_up(r) : forward_find(a->txn, arn, forward);

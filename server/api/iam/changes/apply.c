@@ -9,8 +9,6 @@
 #include "server/api/iam/names.h"
 #include "storage/key.h"
 
-enum { LEVEL_IDENTITIES = 2 };
-
 /* ---- lookups */
 
 int find_identity(struct apply *a, const void *request, State__Identity **out)
@@ -80,12 +78,11 @@ int find_attachable(struct apply *a, const char *arn, char **out_arn)
 
 int identities_changed(struct apply *a)
 {
-    uint32_t level;
     uint64_t count;
-    int r = apply_level(a, &level);
 
-    return r < 0 || level < LEVEL_IDENTITIES ? err_up(r)
-                                             : err_up(apply_next_seq(a, COUNTER_IDENTITY, &count));
+    return apply_is_before(a, LEVEL_IDENTITIES)
+               ? 0
+               : err_up(apply_next_seq(a, COUNTER_IDENTITY, &count));
 }
 
 int store_identity(struct apply *a, const State__Identity *record)

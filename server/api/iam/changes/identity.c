@@ -277,19 +277,16 @@ int change_trust(struct apply *a, const char *id, const void *request)
     return err_up(store_identity(a, record));
 }
 
-/* From level 3 on, the case of keys is ignored, as in IAM. */
+/* The case of keys is ignored, as in IAM. */
 int change_identity_tags(struct apply *a, const char *id, const void *request)
 {
-    enum { LEVEL_TAGS_IGNORE_CASE = 3 };
     scope(identity_record_free) State__Identity *record = NULL;
-    uint32_t level;
     int r = find_identity(a, request, &record);
 
     (void)id;
-    if (r == 0)
-        r = apply_level(a, &level);
-    if (r == 0 && !tags_edit(record, request,
-                             level >= LEVEL_TAGS_IGNORE_CASE ? TAGS_IGNORE_CASE : TAGS_APPEND))
+    if (r == 0 &&
+        !tags_edit(record, request,
+                   apply_is_before(a, LEVEL_TAGS_IGNORE_CASE) ? TAGS_APPEND : TAGS_IGNORE_CASE))
         r = tags_refuse(a, "LimitExceeded");
     if (r != 0)
         return out_up(r);

@@ -110,7 +110,7 @@ int trust_update_principals(struct apply *a, const State__Identity *before,
     struct trust_rewrite rewrite = {0};
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || settings->level < LEVEL_STRICT_POLICIES ||
+    if (r < 0 || apply_is_before(a, LEVEL_STRICT_POLICIES) ||
         before->kind == STATE__IDENTITY_KIND__IDENTITY_GROUP)
         return err_up(r);
     rewrite.arn = arn = identity_arn(settings, before);

@@ -135,8 +135,7 @@ static int check_waiting(struct exam *exam)
     int r = 0;
 
     if (has_waits(service))
-        r = wait_text(exam->render->txn, service, service->waits->items[0], LEVEL_EXACT_WAITS,
-                      &event);
+        r = wait_text(exam->render->txn, service, service->waits->items[0], true, &event);
     else if (primary && primary->running_count + primary->pending_count < service->desired_count)
         r = events_find_obstacle(exam->render->txn, service->seq, &event);
     if (event)

@@ -7,8 +7,6 @@
 #include "server/api/operation.h"
 #include "server/api/operator/settings/stored.h"
 
-enum { LEVEL_SETTINGS = 3 };
-
 /* Clients cannot call it. */
 extern const struct operation report_settings_operation;
 

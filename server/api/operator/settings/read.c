@@ -21,14 +21,8 @@ int render_list_settings(struct render *render)
 {
     Operator__ListSettingsResponse *response = render->response;
     scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    int r;
+    int r = stored_settings_get(render->txn, &stored);
 
-    if (render->settings->level < LEVEL_SETTINGS)
-        return render_refuse(render, COMMAND__ERROR_CODE__ERROR_CLIENT,
-                             "Each manager has its own settings until the cluster is at level %d: "
-                             "see `cais version --check`.",
-                             LEVEL_SETTINGS);
-    r = stored_settings_get(render->txn, &stored);
     if (r < 0)
         return err_up(r);
     for (size_t i = 0; i < setting_count; i++)

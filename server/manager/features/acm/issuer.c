@@ -144,8 +144,6 @@ static bool attempt_order(struct issuer *issuer, const struct work *work)
 
     if (!issuer->outcome)
         issuer->outcome = attempt_run(order, work->keys, &acme, controller->wall_ms, &problem);
-    if (work->settings->level < ORDER_WAIT_LEVEL)
-        state__acme_wait__free_unpacked(steal(issuer->outcome->wait), NULL);
     if (problem && controller_leads(controller))
         log_warning("acm.attempt_failed certificate=%s domain=%s error=\"%s\"", order->id,
                     order->names[0], problem);

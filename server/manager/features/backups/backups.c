@@ -33,7 +33,6 @@ struct backups {
     /* Used only by `maker`. */
     /* A backup that is written but not yet accepted or rejected, or NULL. */
     State__Backup *pending;
-    bool has_logged_level;
 };
 
 /* Return the time after which due times need a backup. If the cluster has no backup yet, a recorded
@@ -158,7 +157,6 @@ static char *take_if_still_due(struct backups *backups)
 static char *maker_step(struct backup_job *job, const State__Backups *known)
 {
     struct backups *backups = list_entry(job, struct backups, maker);
-    const struct core_status *status = &job->controller.status;
     uint64_t now_ms = job->controller.wall_ms;
 
     if (now_ms < backups->started_ms) /* The clock was set back. */
@@ -167,14 +165,7 @@ static char *maker_step(struct backup_job *job, const State__Backups *known)
         return resolve_pending(backups, known);
     if (!job->controller.is_leader || due_now(backups, known) == BACKUP_NEVER)
         return NULL;
-    if (status->level >= LEVEL_BACKUPS)
-        return take_if_still_due(backups);
-    if (!backups->has_logged_level)
-        log_warning("backup.waits level=%" PRIu32 " help=\"the schedule needs level %d: finish the "
-                    "upgrade of all managers, and use `cais backup FILE` until then\"",
-                    status->level, LEVEL_BACKUPS);
-    backups->has_logged_level = true;
-    return NULL;
+    return take_if_still_due(backups);
 }
 
 /* ---- copying */

@@ -77,8 +77,7 @@ static void drain(const struct evaluation *evaluation, const State__Worker *work
     Operator__DrainWorkerRequest request = OPERATOR__DRAIN_WORKER_REQUEST__INIT;
 
     request.name = worker->id;
-    if (evaluation->scaler->controller.status.level >= LEVEL_SCALE_IN &&
-        controller_call(&evaluation->scaler->controller, &scale_in, &request.base))
+    if (controller_call(&evaluation->scaler->controller, &scale_in, &request.base))
         log_info("capacity.drains cluster=%s pool=%s worker=%s", evaluation->pool->cluster,
                  evaluation->pool->name, name_of(worker));
 }

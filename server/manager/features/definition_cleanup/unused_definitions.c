@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "proto/level/level.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/operation.h"
@@ -155,15 +154,12 @@ static struct unused_definitions *unused_of(struct controller *controller)
 static uint64_t unused_definitions_run(struct controller *controller)
 {
     scope(txn_abort) struct txn *txn = NULL;
-    scope(settings_record_free) State__Settings *settings = NULL;
     scope(message_free) ProtobufCMessage *request = message_new(remove_definitions.request);
     Command__RemoveTaskDefinitions *body = (Command__RemoveTaskDefinitions *)request;
     struct key *position = &unused_of(controller)->position;
     int r = read_stale(controller->host.env, &txn);
 
     if (r == 0)
-        r = table_settings(txn, &settings);
-    if (r == 0 && settings->level >= level_needed(&levels_known, request, NULL))
         r = unused_definitions_find(txn, controller->wall_ms, position, body);
     if (r < 0)
         log_error("definitions.scan_failed error=\"%s\"", strerror(-r));

@@ -294,8 +294,7 @@ static int follow_alias(struct resolution *resolution)
     return render_up(find_service(resolution, rest));
 }
 
-/* An alias gets its target's records under its own name, as with Route 53's alias records. A chain
- * of records would not survive the rotation of answers by workers of version 0.2.0. */
+/* An alias gets its target's records under its own name, as with Route 53's alias records. */
 static int find_through_aliases(struct resolution *resolution, const char *rest)
 {
     bool follows = resolution->type != LDNS_RR_TYPE_CNAME;

@@ -23,7 +23,6 @@ struct found {
     char *addresses, *zone;
     bool is_shutting_down, is_flapping;
     char *first_ipv6; /* May be NULL. */
-    bool serves_udp;
 };
 
 /* The nodes that appear in a load balancer's answers. */
@@ -100,7 +99,6 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
         .is_shutting_down = worker_is_shutting_down(worker),
         .is_flapping = worker_is_flapping(worker),
         .first_ipv6 = mem_string(node_ipv6_of(worker)),
-        .serves_udp = attribute_find(worker, BALANCER_UDP_ATTRIBUTE) != NULL,
     };
     return WALK_CONTINUE;
 }
@@ -186,25 +184,6 @@ static void drop_unreliable_nodes(struct node_filter *node_filter)
         node_filter->is_included[i] &= reliability(&nodes->items[i]) == best;
 }
 
-/* Nodes of 0.2.0 serve no UDP listeners. They are kept, for the TCP listeners, only if there are no
- * others. */
-static int drop_older_nodes(struct node_filter *node_filter, const State__LoadBalancer *balancer)
-{
-    const struct dns_nodes *nodes = node_filter->nodes;
-    bool has_older = false, has_newer = false, has_udp = false;
-    int r = 0;
-
-    for (size_t i = 0; i < nodes->count; i++) {
-        has_older |= node_filter->is_included[i] && !nodes->items[i].serves_udp;
-        has_newer |= node_filter->is_included[i] && nodes->items[i].serves_udp;
-    }
-    if (has_older && has_newer)
-        r = balancer_has_udp(node_filter->txn, balancer, &has_udp);
-    for (size_t i = 0; i < nodes->count && has_udp; i++)
-        node_filter->is_included[i] &= nodes->items[i].serves_udp;
-    return err_up(r);
-}
-
 /* A port that no node serves is ignored, so that the others still count. */
 static void drop_nodes_without(struct node_filter *node_filter, const State__LoadBalancer *balancer,
                                uint32_t port)
@@ -240,7 +219,7 @@ static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
     struct node_filter node_filter = {.nodes = nodes, .txn = txn, .balancer_seq = balancer->seq};
     scope(scan_fini) struct scan scan = scan_all(txn, &target_group_table);
     const State__TargetGroup *group;
-    int r;
+    int r = 0;
 
     for (size_t i = 0; i < nodes->chosen_count; i++) {
         if (nodes->chosen[i].balancer_seq == balancer->seq) {
@@ -253,7 +232,6 @@ static int choose_nodes(struct dns_nodes *nodes, struct txn *txn,
     for (size_t i = 0; i < nodes->count; i++)
         node_filter.is_included[i] = balancer_has_zone(balancer, nodes->items[i].zone);
     drop_unreachable_nodes(&node_filter, balancer);
-    r = drop_older_nodes(&node_filter, balancer);
     drop_unreliable_nodes(&node_filter);
     while (r == 0 && scan_next(&scan, &group))
         r = filter_by_group(&node_filter, group);

@@ -27,8 +27,6 @@ static char *shortage_reason(const struct harm *harm, bool is_zone_lost)
     if (harm->reason == PLACE_AGENT)
         return mem_format("no worker that it may use %s connected",
                           is_zone_lost ? "would be" : "is");
-    if (harm->reason == PLACE_VERSION)
-        return mem_string("the workers are of an older version");
     return place_reason_text(harm->reason, harm->missing);
 }
 

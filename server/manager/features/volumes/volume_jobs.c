@@ -5,7 +5,6 @@
 #include "server/api/operation.h"
 #include "server/api/volumes/apply.h"
 #include "server/consensus/core/visibility.h"
-#include "server/manager/features/volumes/older_agents.h"
 #include "server/manager/features/volumes/volume_scan.h"
 #include "server/system/log.h"
 
@@ -14,7 +13,6 @@ enum { SCAN_MS = 1000 };
 struct volume_jobs {
     struct controller controller;
     unsigned pending_count; /* Commands that the core has not completed. */
-    uint64_t done_seq;      /* For older_agents_scan(). */
 };
 
 /* Internal operation: clients cannot call it. */
@@ -45,7 +43,6 @@ static uint64_t volume_jobs_run(struct controller *controller)
 {
     scope(txn_abort) struct txn *txn = NULL;
     struct volume_commands commands = {0};
-    struct volume_reports reports = {0};
     int r;
 
     if (jobs_of(controller)->pending_count > 0)
@@ -53,14 +50,10 @@ static uint64_t volume_jobs_run(struct controller *controller)
     r = read_stale(controller->host.env, &txn);
     if (r == 0)
         r = volume_scan(txn, controller->wall_ms, &commands);
-    if (r == 0)
-        r = older_agents_scan(txn, &jobs_of(controller)->done_seq, &reports);
     if (r < 0)
         log_error("volume_jobs.failed error=\"%s\"", strerror(-r));
     for (size_t i = 0; i < commands.count; i++)
         submit(controller, &advance_volume, &commands.items[i]->base);
-    for (size_t i = 0; i < reports.count; i++)
-        submit(controller, &report_volumes_operation, &reports.items[i]->base);
     return controller->now_ms + SCAN_MS;
 }
 

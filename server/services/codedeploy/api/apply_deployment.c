@@ -18,7 +18,7 @@
 #include "server/services/codedeploy/api/names.h"
 #include "server/services/codedeploy/api/progress.h"
 
-enum { SERVICE_DEPLOYMENT_ID_CHARS = 27, LEVEL_DEPLOYMENTS_END_WITH_GROUP = 3 };
+enum { SERVICE_DEPLOYMENT_ID_CHARS = 27 };
 
 /* ---- the load balancer, in the form that ECS deployments use */
 
@@ -418,12 +418,11 @@ static int end_in_former_service(struct apply *a, const State__DeploymentGroup *
 int end_group_deployments(struct apply *a, const State__DeploymentGroup *group)
 {
     scope(service_record_free) State__Service *service = NULL;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = 0;
 
     a->deletion_work += RECORD_DELETION_WORK;
-    if (r < 0 || level < LEVEL_DEPLOYMENTS_END_WITH_GROUP)
-        return err_up(r);
+    if (apply_is_before(a, LEVEL_ENDS_WITH_GROUP))
+        return 0;
     for (size_t i = 0; i < group->n_former_service_seqs && r == 0; i++)
         r = end_in_former_service(a, group, i);
     if (r == 0)
@@ -446,14 +445,11 @@ int remember_former_service(struct apply *a, const State__DeploymentGroup *befor
 {
     enum { FORMER_SERVICES_MAX = 10 };
     scope(service_record_free) State__Service *former = NULL, *current = NULL;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = read_group_service(a->txn, before, &former);
 
     if (r == 0)
-        r = read_group_service(a->txn, before, &former);
-    if (r == 0)
         r = read_group_service(a->txn, group, &current);
-    if (r != 0 || level < LEVEL_DEPLOYMENTS_END_WITH_GROUP || former->seq == current->seq)
+    if (r != 0 || apply_is_before(a, LEVEL_ENDS_WITH_GROUP) || former->seq == current->seq)
         return r < 0 ? err_up(r) : 0;
     forget_former_service(group, current->seq);
     if (group->n_former_service_seqs == FORMER_SERVICES_MAX) {

@@ -40,7 +40,7 @@
 #include "server/services/ecr/manager/registry_request.h"
 #include "server/system/log.h"
 
-enum { REDIRECTS_MAX = 4, HEADERS_MAX = 40, TEXT_CHARS = 700, LEVEL_IMAGE_REFERENCES = 3 };
+enum { REDIRECTS_MAX = 4, HEADERS_MAX = 40, TEXT_CHARS = 700 };
 
 /* Stored in exchange->service_state. */
 struct proxied {
@@ -559,14 +559,10 @@ static void add_references(const json_t *manifest, Ecr__RecordImageRequest *imag
 
 static void describe_manifest(const struct http_exchange *exchange, Ecr__RecordImageRequest *image)
 {
-    const struct core_handle *handle = &exchange->api->config.handle;
     json_t *manifest = json_loadb((const char *)exchange->body.base, exchange->body.len, 0, NULL);
-    struct core_status status;
 
-    handle->status(handle->core, &status);
     SET(image, image_size_in_bytes, size_of(manifest));
-    if (status.level >= LEVEL_IMAGE_REFERENCES)
-        add_references(manifest, image);
+    add_references(manifest, image);
     json_decref(manifest);
 }
 

@@ -66,5 +66,5 @@ struct page named_page_begin(struct render *render, const struct record_table *t
 /* page_open() for items that are not records. A `limit` of 0 lists all. */
 int named_page_open(struct page *page, struct render *render, const char *token, int32_t limit);
 
-/* Name the rules and schedules that may not invoke a target, now or at this program's level. */
+/* Name the rules and schedules that may not invoke a target. */
 int inspect_event_targets(const struct render *render, Operator__Inspection *inspection);

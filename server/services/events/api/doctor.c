@@ -1,10 +1,9 @@
 /* Checks the permissions of rules and schedules as an invocation would. Nobody receives the error
  * of a real invocation, so a job whose role lacks a permission would otherwise stop unnoticed. */
 #include "proto/codec/message.h"
-#include "proto/level/level.h"
 #include "server/api/ecs/definition/pin.h"
-#include "server/api/operator/doctor/upgrade.h"
 #include "server/base/text.h"
+#include "server/model/doctor/findings.h"
 #include "server/services/events/api/api.h"
 #include "server/services/events/api/targets/rights.h"
 #include "server/services/events/api/targets/run_task.h"
@@ -33,16 +32,14 @@ static int find_task_refusal(const struct target_rights *rights, char **out_erro
     return r < 0 ? err_up(r) : err_up(target_refusal(rights, request, out_error));
 }
 
-/* Set *out_error, which the caller frees, if a cluster at `level` would refuse the invocation. */
-static int find_refusal(const struct render *render, uint32_t level,
-                        const State__TargetBacklog *backlog, char **out_error)
+/* Set *out_error, which the caller frees, if the invocation would be refused. */
+static int find_refusal(const struct render *render, const State__TargetBacklog *backlog,
+                        char **out_error)
 {
-    State__Settings settings = *render->settings;
-    struct target_rights rights = {.txn = render->txn, .settings = &settings, .backlog = backlog};
-    int r;
+    struct target_rights rights = {
+        .txn = render->txn, .settings = render->settings, .backlog = backlog};
+    int r = target_rights_read(&rights);
 
-    settings.level = level;
-    r = target_rights_read(&rights);
     if (r == 0)
         r = target_kind_of(backlog->target->arn) == TARGET_CLUSTER
                 ? find_task_refusal(&rights, out_error)
@@ -56,18 +53,13 @@ static int check_target(struct search *search, const State__TargetBacklog *backl
     static const char fix[] = "Grant that permission. To start a task, a role needs ecs:RunTask, "
                               "iam:PassRole on the task's roles, and ecs:TagResource for tags.";
     static const struct finding_kind refused = {SEVERITY_PROBLEM, "target", fix};
-    static const struct finding_kind changed = {SEVERITY_RISK, CHECK_UPGRADE, fix};
-    const uint32_t level = search->render->settings->level;
-    scope(text_free) char *now = NULL, *later = NULL;
-    int r = find_refusal(search->render, level, backlog, &now);
+    scope(text_free) char *error = NULL;
+    int r = find_refusal(search->render, backlog, &error);
 
     search->target_count++;
-    if (r == 0 && !now && level < levels_known.highest)
-        r = find_refusal(search->render, levels_known.highest, backlog, &later);
-    if (now || later)
-        inspection_add(search->inspection, now ? &refused : &changed, backlog->source_arn,
-                       "%sit may not invoke %s: %s", now ? "" : "after the upgrade, ",
-                       backlog->target->arn, text_or(now, later));
+    if (error)
+        inspection_add(search->inspection, &refused, backlog->source_arn,
+                       "it may not invoke %s: %s", backlog->target->arn, error);
     return err_up(r);
 }
 

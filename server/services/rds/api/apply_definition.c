@@ -9,8 +9,6 @@
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/engines.h"
 
-enum { LEVEL_DEFINITIONS = 4 };
-
 #define refuse_tag(a, ...) db_refuse_combination((a), "The tag " DB_DEFINITION_TAG " " __VA_ARGS__)
 
 const char *db_named_definition(const ProtobufCMessage *request)
@@ -65,12 +63,10 @@ int db_take_definition(struct apply *a, Database__Instance *instance,
 {
     const Rds__CreateDBInstanceRequest *spec = instance->spec;
     const char *text = db_named_definition(request);
-    uint32_t level = 0;
-    int r = text ? apply_level(a, &level) : 0;
 
-    if (r < 0 || !text)
-        return err_up(r);
-    if (level < LEVEL_DEFINITIONS)
+    if (!text)
+        return 0;
+    if (apply_is_before(a, LEVEL_DB_DEFINITIONS))
         return request->descriptor != spec->base.descriptor || spec->manage_master_user_password ||
                        field_text(request, "master_user_password")
                    ? 0

@@ -8,8 +8,6 @@
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/engines.h"
 
-enum { LEVEL_MYSQL_OPTIONS = 4 };
-
 /* Continue a scan of instances to the next one that uses the group. */
 static bool next_user(struct scan *scan, const struct db_kind *kind, const Database__Group *group,
                       Database__Instance **out)
@@ -206,15 +204,14 @@ static int save_parameters(struct apply *a, const Database__Group *group,
 /* Validation cannot do this, because PostgreSQL's own parameters have dots and prefixes too. */
 static int check_mysql_options(struct apply *a, const Rds__ModifyDBParameterGroupRequest *request)
 {
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    for (size_t i = 0; r == 0 && level >= LEVEL_MYSQL_OPTIONS && i < request->n_parameters; i++)
+    if (apply_is_before(a, LEVEL_MYSQL_OPTIONS))
+        return 0;
+    for (size_t i = 0; i < request->n_parameters; i++)
         if (db_mysql_option_is_fixed(request->parameters[i]->parameter_name))
             return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                                 "The parameter '%s' cannot be set in Cais.",
                                 request->parameters[i]->parameter_name);
-    return err_up(r);
+    return 0;
 }
 
 int db_modify_parameter_group(struct apply *a, const void *message)

@@ -8,7 +8,7 @@
 
 #define refuse_state(a, ...) db_refuse((a), db_instances.wrong_state, __VA_ARGS__)
 
-enum { ID_CHARS = 26, LEVEL_CLASSES = 4 };
+enum { ID_CHARS = 26 };
 
 int db_enter_phase(struct apply *a, Database__Instance *instance, Database__Phase phase)
 {
@@ -56,14 +56,11 @@ int db_new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *default
 {
     int r = db_new(a, &db_instances, field_text(request, db_instances.field), out);
     Database__Instance *instance = *out;
-    uint32_t level;
 
-    if (r == 0)
-        r = apply_level(a, &level);
     if (r != 0)
         return out_up(r);
     set_ids(a, instance);
-    instance->follows_class = level >= LEVEL_CLASSES;
+    instance->follows_class = !apply_is_before(a, LEVEL_DB_CLASSES);
     instance->created_ms = a->now_ms;
     instance->spec = (Rds__CreateDBInstanceRequest *)message_copy(&defaults->base);
     db_merge_settings(instance, request);

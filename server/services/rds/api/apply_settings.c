@@ -15,7 +15,7 @@
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/api/parts.h"
 
-enum { MYSQL_USER_CHARS = 32, LEVEL_REPLICATION = 4 };
+enum { MYSQL_USER_CHARS = 32 };
 
 /* ---- merging */
 
@@ -132,12 +132,9 @@ static int resolve_network(struct apply *a, Database__Instance *instance)
 static int choose_design(struct apply *a, const Database__Instance *instance,
                          char **out_file_system, bool *out_is_replicated)
 {
-    uint32_t level = 0;
     int r = instance->definition ? 0 : db_setting(a, "rds-file-system", out_file_system);
 
-    if (r == 0)
-        r = apply_level(a, &level);
-    if (r < 0 || *out_file_system || level < LEVEL_REPLICATION)
+    if (r < 0 || *out_file_system || apply_is_before(a, LEVEL_DB_REPLICATION))
         return err_up(r);
     *out_is_replicated = db_engine_named(instance->spec->engine)->is_postgres;
     r = db_setting(a, "rds-fallback-file-system", out_file_system);

@@ -10,9 +10,7 @@
 #include "server/model/task/archive_mark.h"
 #include "server/services/rds/api/tables.h"
 
-enum { LEVEL_ARCHIVES = 4 };
-
-/* Return whether the engine's log can be archived. Older versions cannot limit what a slot holds.
+/* Return whether the engine's log can be archived. Older engines cannot limit what a slot holds.
  */
 bool db_engine_archives(const Rds__CreateDBInstanceRequest *spec);
 

@@ -8,7 +8,6 @@
 #include "server/services/rds/manager/scripts.h"
 
 enum {
-    LEVEL_COPIED_FILES = 4, /* An older leader could restore only dumps of MySQL and MariaDB. */
     RESERVED_MIB = 512,
     /* A container's weight is also reserved, and every class must fit on a small machine. */
     CPU_PER_VCPU = 128,
@@ -65,7 +64,7 @@ static bool adopts(const Database__Instance *instance)
     return instance->phase == DB_PHASE(CREATE) && instance->origin == DB_ORIGIN(DEFINITION);
 }
 
-static json_t *environment_of(const State__Settings *settings, const Database__Instance *instance)
+static json_t *environment_of(const Database__Instance *instance)
 {
     static const char *const origins[] = {"new", "snapshot", "volume", "definition"};
     const Rds__CreateDBInstanceRequest *spec = instance->spec;
@@ -85,8 +84,6 @@ static json_t *environment_of(const State__Settings *settings, const Database__I
     add_variable(list, "RDS_PORT", json_sprintf("%d", spec->port));
     add_variable(list, "RDS_MEMORY_MIB",
                  json_sprintf("%d", db_class_memory_mib(spec->db_instance_class)));
-    add_variable(list, "RDS_COPIES_FILES",
-                 json_string(settings->level >= LEVEL_COPIED_FILES ? "yes" : ""));
     add_variable(list, "RDS_LISTEN",
                  json_string(has_clients || db_has_members(instance) ? "0.0.0.0" : "127.0.0.1"));
     if (db_has_members(instance)) {
@@ -167,7 +164,7 @@ static json_t *container_of(const State__Settings *settings, const Database__Ins
     json_object_set_new(container, "entryPoint",
                         json_pack("[ssss]", "/bin/sh", "-c", DB_SCRIPT_RUN "\"$@\"", "rds"));
     json_object_set_new(container, "command", command_of(instance));
-    json_object_set_new(container, "environment", environment_of(settings, instance));
+    json_object_set_new(container, "environment", environment_of(instance));
     json_object_set_new(container, "healthCheck", health_check_of(instance));
     json_object_set_new(container, "portMappings",
                         json_pack("[{si}]", "containerPort", instance->spec->port));
@@ -193,12 +190,12 @@ static json_t *volume_of(const char *name)
                      "autoprovision", true);
 }
 
-/* An agent before 0.3 could not back up, restore, move or delete the volume. */
-static const char *worker_constraint_of(const Database__Instance *instance)
+static json_t *constraints_of(const Database__Instance *instance)
 {
-    if (db_is_replicated(instance))
-        return "attribute:" CHANNEL_ATTRIBUTE " exists";
-    return instance->recovery && instance->restored ? "agentVersion >= 0.4" : "agentVersion >= 0.3";
+    if (!db_is_replicated(instance))
+        return json_array();
+    return json_pack("[{ss ss}]", "type", "memberOf", "expression",
+                     "attribute:" CHANNEL_ATTRIBUTE " exists");
 }
 
 static void extend(json_t *object, const char *key, const json_t *source)
@@ -256,7 +253,7 @@ json_t *db_definition(const State__Settings *settings, const Database__Instance 
     json_object_set_new(container, "mountPoints", mounts);
     if (adopts(instance))
         add_adopted(instance, container, volumes);
-    return json_pack("{ss ss so s[o] s[{ss ss}]}", "family", name, "networkMode", "awsvpc",
-                     "volumes", volumes, "containerDefinitions", container, "placementConstraints",
-                     "type", "memberOf", "expression", worker_constraint_of(instance));
+    return json_pack("{ss ss so s[o] so}", "family", name, "networkMode", "awsvpc", "volumes",
+                     volumes, "containerDefinitions", container, "placementConstraints",
+                     constraints_of(instance));
 }

@@ -10,7 +10,6 @@ answers() { ${tool}admin $admin ping; }
 
 # MySQL's clone plugin would leave the tables of other storage engines empty.
 can_copy_files() {
-  [ "$RDS_COPIES_FILES" ] || return
   [ $server = mysqld ] || { has mariadb-backup; return; }
   [ "$($client $admin -Ne "SELECT COUNT(*) AND NOT EXISTS (SELECT 1 FROM information_schema.tables
     WHERE engine NOT IN ('InnoDB', 'MEMORY', 'PERFORMANCE_SCHEMA')

@@ -1,5 +1,4 @@
 /* The steps of point-in-time recovery. The uploads themselves need none. */
-#include "proto/level/agent_version.h"
 #include "server/base/text.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/manager/plan.h"
@@ -69,11 +68,10 @@ int db_plan_archive(struct db_plan *plan, const Database__Instance *instance,
 {
     int r;
 
-    if (plan->settings->level < LEVEL_ARCHIVES || instance->phase != DB_PHASE(SERVE) ||
-        !parts->is_healthy || !volume)
+    if (instance->phase != DB_PHASE(SERVE) || !parts->is_healthy || !volume)
         return 0;
     if (instance->spec->backup_retention_period == 0 || !db_engine_archives(instance->spec) ||
-        !plan->repository || !agent_archives(parts->worker->version))
+        !plan->repository)
         return instance->archive ? order(plan, instance, NULL) : 0;
     r = db_plan_backup_secret(plan);
     if (r == 0)

@@ -131,9 +131,7 @@ static int need_public_zone_above(const struct claim *claim)
 
     if (r != 0 || (claim->by == PUBLIC_ZONE && text_equals(zone->name, claim->name)))
         return r < 0 ? err_up(r) : 0;
-    r = claim->by == PUBLIC_ZONE && access->settings->level >= LEVEL_ZONE_DELEGATION
-            ? hosted_zone_would_wait(access->txn, claim->name, &waits)
-            : 0;
+    r = claim->by == PUBLIC_ZONE ? hosted_zone_would_wait(access->txn, claim->name, &waits) : 0;
     return err_up(r < 0 || waits ? r : need_records(claim, zone));
 }
 

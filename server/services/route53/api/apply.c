@@ -171,11 +171,10 @@ static int respond_if_repeated(struct apply *a, const Hosted__Zone *zone, const 
 static int set_precedence(struct apply *a, Hosted__Zone *zone)
 {
     bool waits = false;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r;
 
-    if (r < 0 || level < LEVEL_ZONE_DELEGATION)
-        return err_up(r);
+    if (apply_is_before(a, LEVEL_ZONE_DELEGATION))
+        return 0;
     r = zone->n_vpcs == 0 ? hosted_zone_would_wait(a->txn, zone->name, &waits) : 0;
     zone->needs_delegation = waits;
     zone->created_index = a->index;

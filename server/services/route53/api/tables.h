@@ -6,9 +6,6 @@
 #include "proto/route53_state.pb-c.h"
 #include "server/api/kit/resource.h"
 
-/* From this level on, a new public zone inside another one waits for its delegation. */
-#define LEVEL_ZONE_DELEGATION 4u
-
 #define HOSTED_RECORD(Type, type)                                                                  \
     static inline void hosted_##type##_free(Hosted__##Type *record)                                \
     {                                                                                              \

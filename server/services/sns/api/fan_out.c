@@ -104,12 +104,8 @@ static int run(struct apply *a, const State__TopicMessage *message, size_t budge
 
 int fan_out_begin(struct apply *a, const State__TopicMessage *message)
 {
-    uint32_t level;
-    int r = apply_level(a, &level);
-
-    if (r < 0)
-        return err_up(r);
-    return out_up(run(a, message, level < LEVEL_FAN_OUT_IN_STEPS ? SIZE_MAX : FAN_OUT_WORK));
+    return out_up(
+        run(a, message, apply_is_before(a, LEVEL_FAN_OUT_IN_STEPS) ? SIZE_MAX : FAN_OUT_WORK));
 }
 
 static int resume(struct apply *a, const State__TopicMessage *record,

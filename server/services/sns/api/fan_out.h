@@ -13,7 +13,7 @@
 #include "server/api/state/timers.h"
 
 /* SUBSCRIPTION_WORK is charged to apply.fan_out_work, so changing it needs a new level. */
-enum { SUBSCRIPTION_WORK = 40, LEVEL_FAN_OUT_IN_STEPS = 3 };
+enum { SUBSCRIPTION_WORK = 40 };
 
 /* Start delivering a new message. Copies `message`. PUBLISH_FULL: some queues will not get it,
  * because there is no space to store it. */

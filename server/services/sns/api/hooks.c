@@ -1,6 +1,6 @@
 /* SNS's part in the work of the core: the policies of topics, and the actions of alarms. */
-#include "proto/codec/problem.h"
 #include "server/api/hooks.h"
+#include "proto/codec/problem.h"
 #include "server/api/iam/unsupported.h"
 #include "server/api/text.h"
 #include "server/base/text.h"
@@ -9,15 +9,15 @@
 #include "server/services/sns/api/attributes.h"
 #include "server/services/sns/api/tables.h"
 
-Command__Problem *check_topic_policy(const ProtobufCMessage *request, uint32_t level)
+Command__Problem *check_topic_policy(const ProtobufCMessage *request)
 {
     const Sns__CreateTopicRequest *create = (const void *)request;
     scope(text_free) char *error = NULL;
 
     if (request->descriptor == &sns__create_topic_request__descriptor)
-        error = policy_attribute_refusal(create->attributes, create->n_attributes, level);
+        error = policy_attribute_refusal(create->attributes, create->n_attributes);
     else if (text_same(access_text_in(request, "attribute_name"), "Policy"))
-        error = resource_policy_refusal(access_text_in(request, "attribute_value"), level);
+        error = resource_policy_refusal(access_text_in(request, "attribute_value"));
     return error ? problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, "%s", error) : NULL;
 }
 

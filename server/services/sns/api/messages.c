@@ -152,22 +152,21 @@ static int has_leader_subscribers(struct apply *a, const char *topic, bool *out)
     return err_up(scan.error);
 }
 
-/* From level 3 on, a message that fits may be stored twice: for the queues that one command does
+/* A message that fits may be stored twice: for the queues that one command does
  * not reach, and for the leader. */
 static int distribute(struct apply *a, State__TopicMessage *record, size_t reserved)
 {
     bool needs_leader = false, has_space;
-    uint32_t level;
-    int r = apply_level(a, &level);
+    int r = 0;
 
-    if (r == 0 && level < 3)
+    if (apply_is_before(a, LEVEL_FULL_ENVELOPES))
         record->alarm = (char *)(uintptr_t) "";
-    if (r == 0 && reserved == 0)
+    if (reserved == 0)
         r = messages_check_space(a, record->topic, 1,
                                  state__topic_message__get_packed_size(record));
     if (r < 0)
         return err_up(r);
-    has_space = r == 0 && level >= 3;
+    has_space = r == 0 && !apply_is_before(a, LEVEL_FAN_OUT_IN_STEPS);
     r = fan_out_begin(a, record);
     if (r > 0)
         return r;

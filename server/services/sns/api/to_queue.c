@@ -67,18 +67,13 @@ static int send_raw(struct apply *a, const State__Subscription *to, const char *
 static int send_wrapped(struct apply *a, const State__Subscription *to, const char *topic,
                         const State__TopicMessage *message, const char *text)
 {
-    enum { LEVEL_ALL_MEMBERS = 3 };
     struct envelope envelope = {.type = "Notification",
                                 .topic_arn = topic,
                                 .subject = *message->subject ? message->subject : NULL,
                                 .text = text};
     scope(buffer_fini) struct buffer body = {0};
-    uint32_t level;
-    int r = apply_level(a, &level);
 
-    if (r < 0)
-        return err_up(r);
-    if (level >= LEVEL_ALL_MEMBERS)
+    if (!apply_is_before(a, LEVEL_FULL_ENVELOPES))
         envelope.signature = envelope.signer_url = envelope.unsubscribe_url = "";
     envelope_print(&envelope, message, &body);
     return err_up(

@@ -7,35 +7,23 @@
 #include "server/services/sqs/api/errors.h"
 #include "server/services/sqs/api/tables.h"
 
-/* Apply validates a queue's attributes again, and older managers would refuse a key. */
-static bool names_key(Ecs__MapEntry *const *entries, size_t count)
+static Command__Problem *queue_problem_of(Ecs__MapEntry *const *entries, size_t count)
 {
-    for (size_t i = 0; i < count; i++)
-        if (text_same(entries[i]->key, "KmsMasterKeyId") && text_or(entries[i]->value, NULL))
-            return true;
-    return false;
-}
+    scope(text_free) char *error = policy_attribute_refusal(entries, count);
 
-static Command__Problem *queue_problem_of(Ecs__MapEntry *const *entries, size_t count,
-                                          uint32_t level)
-{
-    scope(text_free) char *error = policy_attribute_refusal(entries, count, level);
-
-    if (level < LEVEL_STRICT_POLICIES && names_key(entries, count))
-        return queue_problem(SQS_ATTRIBUTE_VALUE, "KmsMasterKeyId " NEEDS_UPGRADE);
     return error ? queue_problem(SQS_ATTRIBUTE_VALUE, "Invalid value for the parameter Policy: %s",
                                  error)
                  : NULL;
 }
 
-Command__Problem *check_queue_policy(const ProtobufCMessage *request, uint32_t level)
+Command__Problem *check_queue_policy(const ProtobufCMessage *request)
 {
     const Sqs__CreateQueueRequest *create = (const void *)request;
     const Sqs__SetQueueAttributesRequest *set = (const void *)request;
 
     return request->descriptor == &sqs__create_queue_request__descriptor
-               ? queue_problem_of(create->attributes, create->n_attributes, level)
-               : queue_problem_of(set->attributes, set->n_attributes, level);
+               ? queue_problem_of(create->attributes, create->n_attributes)
+               : queue_problem_of(set->attributes, set->n_attributes);
 }
 
 static int search_queues(struct txn *txn, const struct policy_search *search)

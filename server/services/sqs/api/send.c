@@ -6,6 +6,7 @@
 #include "server/api/access.h"
 #include "server/api/text.h"
 #include "server/base/hex.h"
+#include "server/migrations/state/levels.h"
 #include "server/policy/policy.h"
 #include "server/services/sqs/api/apply.h"
 #include "server/services/sqs/api/content.h"
@@ -216,13 +217,10 @@ int apply_send_message(struct apply *a, const void *message)
 static int check_fifo_batch(struct apply *a, const State__Queue *queue,
                             const Sqs__SendMessageBatchRequest *request)
 {
-    enum { LEVEL_WHOLE_BATCH = 3 };
     Command__Problem *problem = NULL;
-    uint32_t level;
-    int r = apply_level(a, &level);
 
-    if (r < 0 || level < LEVEL_WHOLE_BATCH)
-        return err_up(r);
+    if (apply_is_before(a, LEVEL_WHOLE_BATCH))
+        return 0;
     for (size_t i = 0; i < request->n_entries && !problem; i++)
         problem = content_fifo_problem(queue, &SENDING_OF(request->entries[i], NULL));
     return problem ? queue_refuse(a, problem) : 0;
@@ -290,7 +288,7 @@ static bool policy_allows_send(const State__Settings *settings, const State__Que
         .resource = arn,
         .keys = keys,
         .key_count = sizeof keys / sizeof *keys,
-        .lenient = settings->level < LEVEL_STRICT_POLICIES};
+        .lenient = settings_are_before(settings, LEVEL_STRICT_POLICIES)};
     struct policy_decision decision;
 
     if (!*queue->policy)

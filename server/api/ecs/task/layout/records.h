@@ -10,7 +10,7 @@
 
 #include "server/api/ecs/task/layout/lists.h"
 
-enum { LEVEL_COMPACT_TASKS = 3, TASK_WRITER_GROUPS = 8, TASK_READER_GROUPS = 251 };
+enum { TASK_WRITER_GROUPS = 8, TASK_READER_GROUPS = 251 };
 
 /* Reads tasks into an arena, and unpacks a group only once for all its tasks. */
 struct task_reader {

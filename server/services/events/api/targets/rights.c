@@ -8,6 +8,7 @@
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/api/operation.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/arn/arn.h"
 #include "server/services/events/api/targets/target.h"
 #include "server/services/sns/api/api.h"
@@ -34,7 +35,7 @@ static enum policy_verdict evaluate_resource_policy(const State__Settings *setti
         return POLICY_NOT_ALLOWED;
     if (policy_parse((struct bytes){document, strlen(document)}, kind, &policy, &error) != 0)
         return POLICY_DENIED;
-    query.lenient = settings->level < LEVEL_STRICT_POLICIES;
+    query.lenient = settings_are_before(settings, LEVEL_STRICT_POLICIES);
     query.keys = keys;
     query.key_count = sizeof keys / sizeof *keys;
     policy_decide(&(struct policy_set){.resource = &(struct policy_named){policy, query.resource}},
@@ -221,9 +222,9 @@ int target_dead_letter_refusal(const struct target_rights *rights, char **out_er
         return 0;
     }
     name = text_or(arn_resource_part(queue, "sqs"), "");
-    if (rights->settings->level >= LEVEL_STRICT_POLICIES)
+    if (!settings_are_before(rights->settings, LEVEL_STRICT_POLICIES))
         r = access_queue_action(&access, "sqs:SendMessage", name);
-    else /* Match how 0.2.0 applies this: without the queue's tags. */
+    else /* The queue's tags did not count. */
         access_action(&access, "sqs:SendMessage", access_arn(&access, "sqs", "%s", name));
     if (r == 0)
         *out_error = service_role_refusal(rights->role, &access);

@@ -4,12 +4,10 @@
 
 #include "server/api/ecs/api.h"
 #include "server/api/iam/service_role.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/arn/arn.h"
 #include "server/services/fis/api/names.h"
 #include "server/services/rds/api/api.h"
-
-/* From this level on, ECS's rights do not show the tasks of DB instances. */
-enum { LEVEL_CLOSED_DB_TASKS = 4 };
 
 struct viewer {
     struct txn *txn;
@@ -93,7 +91,7 @@ static int role_allows(const struct viewer *viewer, const struct candidate *cand
                    : need_to_describe(&access, viewer->type, candidate);
 
     if (r == 0 && viewer->type->kind == RESOURCE_TASK &&
-        viewer->settings->level >= LEVEL_CLOSED_DB_TASKS)
+        !settings_are_before(viewer->settings, LEVEL_CLOSED_DB_TASKS))
         r = access_db_task(&access, candidate->arn);
     if (r == 0) {
         error = service_role_refusal(viewer->role, &access);
