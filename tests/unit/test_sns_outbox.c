@@ -478,6 +478,7 @@ static const struct {
     {"user:password\n", 0600, NULL},
     {"user:password\n", 0640, "accessible to others"},
     {"password\n", 0600, "USER:PASSWORD"},
+    {"\xff\xfeu", 0600, "the file is UTF-16"},
     {"", 0600, "cannot be read"},
 };
 
