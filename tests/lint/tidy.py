@@ -94,6 +94,7 @@ TEST_NAME = re.compile(r"^(?:TEST\(\s*| *def test_)(\w+)", re.M)
 # A test's name begins with its subject, and avoids those words too.
 VAGUE_IN_TEST = re.compile(r"^(?:what|whatever|who|whoever|whom|whose)(?=_)"
                            r"|(?<![a-z])(?:look(?:s|ed)?(?!_up)|tells?|told|says?|said|hears?|heard)(?![a-z])")
+NAME_IN_SENTENCE = re.compile(r"\b(?:[A-Za-z]+ {0}|{0} [a-z]+)\b".format("[a-z]+(?:[A-Z][a-z]+|_[a-z]+)+"))
 # Names that were released, and so stay: fields of the schema and the names of two RPCs; and OpenSSL's key usages.
 RELEASED_NAME = re.compile(r"\b(?:\w*__\w*|enciphered|(?:n_)?ledger|patience_ms|KU_\w+|\w*_(?:hear|say)(?:_call|_done)?)\b")
 # Log events, their keys, flags, a scenario's keyword, and a text of SNS.
@@ -405,6 +406,15 @@ def retired_words(path, text):
         yield line_of(words, found.start()), f'"{found.group()}" is retired: write {instead}'
 
 
+def names_in_console_text(path, text):
+    """A rename by search and replace also changes the words of a sentence. Names that are meant stand in h('code', ...)."""
+    if not re.fullmatch(r"server/console/.*\.js", path):
+        return
+    for literal in re.finditer(r"(?s)/\*.*?\*/|//[^\n]*|('(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`)", text):
+        if found := NAME_IN_SENTENCE.search(blank(r"\$\{[^}]*\}", literal[1] or "")):
+            yield line_of(text, literal.start() + found.start()), f'"{found[0]}" has a name from the code: write a word'
+
+
 def vague_test_names(path, text):
     if not path.startswith("tests/"):
         return
@@ -425,7 +435,7 @@ def too_long(path, text):
 
 
 C_RULES = (banned_calls, bare_reads, foreign_state, header_shape, c_tabs, is_built)
-RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose, versions_in_pages, retired_words, vague_test_names)
+RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose, versions_in_pages, retired_words, names_in_console_text, vague_test_names)
 
 
 def texts_under(root):

@@ -76,7 +76,7 @@ export function showInsecure() {
         h('p', 'Anyone on the network could modify this page and steal your key. Managers serve HTTPS on the same port:'),
         h('p', h('a', { href: secure }, secure)),
         h('p.muted', 'Your browser must trust the cluster’s certificate authority. Import ', h('code', 'identity/ca.pem'),
-            ' from the directory of any manager, or runCommand the managers a certificate that it trusts, with ',
+            ' from the directory of any manager, or give the managers a certificate that it trusts, with ',
             h('code', '--api-certificate'), '. ', h('code', '--api-names'), ' adds host names to their own certificate.'),
         h('p.muted', 'An SSH tunnel also works: ', h('code', `ssh -L 4510:localhost:${location.port || 80} ${location.hostname}`),
             ', and then open http://localhost:4510/console.')));
