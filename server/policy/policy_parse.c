@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "proto/limits/access.h"
+#include "server/base/bom.h"
 #include "server/base/mem.h"
 #include "server/policy/keys.h"
 #include "server/policy/policy_internal.h"
@@ -258,10 +259,7 @@ static bool parse_document(struct policy_parser *parser, json_t *json, struct po
 /* Load JSON, skipping a byte order mark that an editor may have added. */
 static json_t *load(struct policy_parser *parser, struct bytes text)
 {
-    static const char mark[] = "\xef\xbb\xbf";
-    const char *begin = text.len > 0 ? text.base : "";
-    bool is_marked = text.len >= strlen(mark) && memcmp(begin, mark, strlen(mark)) == 0;
-    size_t skipped = is_marked ? strlen(mark) : 0;
+    struct bytes unmarked = bom_skip(text.len > 0 ? text : (struct bytes){"", 0});
     json_error_t error;
     json_t *json;
 
@@ -269,7 +267,7 @@ static json_t *load(struct policy_parser *parser, struct bytes text)
         refuse(parser, "A policy must have at most %u bytes", LIMIT_POLICY_BYTES);
         return NULL;
     }
-    json = json_loadb(begin + skipped, text.len - skipped, JSON_REJECT_DUPLICATES, &error);
+    json = json_loadb(unmarked.base, unmarked.len, JSON_REJECT_DUPLICATES, &error);
     if (!json)
         refuse(parser, "Line %d, column %d: %s", error.line, error.column, error.text);
     return json;

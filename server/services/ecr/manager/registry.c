@@ -27,6 +27,7 @@
 #include "server/base/hex.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/audit_calls.h"
 #include "server/manager/http/authorize.h"
@@ -610,7 +611,7 @@ static bool was_image_recorded(struct http_exchange *exchange, enum MHD_Result *
 /* Clients must keep talking to Cais, so remove the registry's own address and login headers. */
 static bool filter(void *context, const char *name, const char *value, struct buffer *replacement)
 {
-    const char *host = strstr(value, "://"), *path = host ? strchr(host + 3, '/') : NULL;
+    const char *path = url_path(value);
 
     (void)context;
     if (strcasecmp(name, MHD_HTTP_HEADER_LOCATION) == 0 && path)
