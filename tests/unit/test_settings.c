@@ -273,7 +273,8 @@ TEST(each_flag_is_a_setting_that_all_commands_know, .rows = 2)
     ck_assert_int_gt(count, 20);
 }
 
-/* A `cais` started with an unknown variable would exit immediately. */
+/* A `cais` started with an unknown variable would exit immediately. CMake's options are no
+ * variables. */
 TEST(each_variable_that_the_project_speaks_of_is_known)
 {
     FILE *found = tmpfile();
@@ -282,9 +283,10 @@ TEST(each_variable_that_the_project_speaks_of_is_known)
     ck_assert_ptr_nonnull(found);
     if (fork() == 0) {
         dup2(fileno(found), STDOUT_FILENO);
-        execlp("grep", "grep", "-rhoE", "\\bCAIS_[A-Z_0-9]+", TESTS_DIR "/e2e", TESTS_DIR "/run",
-               TESTS_DIR "/bench", TESTS_DIR "/crash", TESTS_DIR "/sim", TESTS_DIR "/vm",
-               TESTS_DIR "/../deploy", TESTS_DIR "/../docs", NULL);
+        execlp("grep", "grep", "-rhoE", "--exclude-dir=cmake", "\\bCAIS_[A-Z_0-9]+",
+               TESTS_DIR "/e2e", TESTS_DIR "/run", TESTS_DIR "/bench", TESTS_DIR "/crash",
+               TESTS_DIR "/sim", TESTS_DIR "/vm", TESTS_DIR "/../deploy", TESTS_DIR "/../docs",
+               NULL);
         _exit(127);
     }
     ck_assert_int_gt(wait(NULL), 0);
