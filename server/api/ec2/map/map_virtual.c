@@ -14,6 +14,7 @@
 #include "server/api/state/record_cache.h"
 #include "server/base/mem.h"
 #include "server/model/network/virtual_address.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/model/task/container_names.h"
 #include "server/model/task/docker_labels.h"
 
@@ -76,7 +77,7 @@ int map_name_virtual(struct apply *a, uint64_t service_seq, State__Registry *reg
     if (r == 0)
         r = table_get(a->txn, &map_virtual_table, key_number(service_seq), &service);
     /* On AWS, a database's name resolves to another address after a failover. */
-    if (r != 0 || (service->is_routed && settings->aws_speed))
+    if (r != 0 || (service->is_routed && !cluster_policies_of(settings).keeps_database_address))
         return r < 0 ? err_up(r) : 0;
     if (registry) {
         r = table_get(a->txn, &namespace_table, key_number(registry->namespace_seq), &domain);

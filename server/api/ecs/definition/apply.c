@@ -12,6 +12,7 @@
 #include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
 #include "server/model/arn/arn.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/model/task/quantity.h"
 #include "server/model/task/task_definition.h"
 #include "server/model/task/task_network.h"
@@ -56,7 +57,7 @@ static int check_like_aws(struct apply *a, const Ecs__RegisterTaskDefinitionRequ
     const char *refusal;
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || !settings->aws_speed)
+    if (r < 0 || !cluster_policies_of(settings).refuses_like_aws)
         return err_up(r);
     r = stored_settings_get(a->txn, &stored);
     if (r < 0)

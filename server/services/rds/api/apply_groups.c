@@ -5,6 +5,7 @@
 #include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/kit/tags.h"
 #include "server/base/text.h"
+#include "server/model/task/cluster_policies.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/engines.h"
 
@@ -52,7 +53,7 @@ static int check_like_aws(struct apply *a, const struct vpc_choice *vpc)
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
-    if (r < 0 || !settings->aws_speed)
+    if (r < 0 || !cluster_policies_of(settings).refuses_like_aws)
         return err_up(r);
     for (size_t i = 1; i < vpc->subnet_count; i++)
         if (!vpc->subnets[i].zone || !chosen_subnet_is_in(&vpc->subnets[0], vpc->subnets[i].zone))
