@@ -312,7 +312,7 @@ TEST(a_change_record_carries_the_task_s_new_state)
     ck_assert_uint_eq(change->task.service_seq, service);
     ck_assert_uint_eq(change->task.deployment_seq, primary);
     ck_assert_int_eq(change->task.state, STATE__TASK_STATE__TASK_PENDING);
-    ck_assert(change->task.desired_stopped);
+    ck_assert_int_eq(change->task.phase, TASK_PHASE_STOPPING);
     ck_assert(change->task.is_order);
     report(worker, 1, STATE__TASK_STATE__TASK_RUNNING, 0, 0, "");
     ck_assert_int_eq(change_of_task()->task.state, STATE__TASK_STATE__TASK_RUNNING);

@@ -12,7 +12,6 @@
 
 #include "server/api/ecs/task/apply.h"
 #include "server/api/state/apply_internal.h"
-#include "server/model/task/task_phase.h"
 
 /* Add the task's targets when it starts to serve, and remove them when it stops. task_change()
  * calls this for every change, before `after` is stored. */

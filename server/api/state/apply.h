@@ -8,6 +8,7 @@
 #pragma once
 
 #include "proto/command.pb-c.h"
+#include "server/model/task/task_phase.h"
 #include "storage/env/env.h"
 
 /* What a command changed, so that views and dispatch can be updated. Each change is reported at
@@ -44,9 +45,7 @@ struct changed_task {
     uint64_t started_ms, restarted_ms;
     uint64_t protected_until_ms;
     uint32_t member; /* Its member number plus one; 0: it is not a member. */
-    bool silent;
-    bool absent;
-    bool desired_stopped;
+    enum task_phase phase;
     bool leaving;
     bool is_order; /* Its worker must be sent an order. */
 };

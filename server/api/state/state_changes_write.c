@@ -8,6 +8,7 @@
 #include "server/api/ecs/apply_shared.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/state/state_changes_internal.h"
+#include "server/model/task/task_phase.h"
 #include "server/services/events/api/delivery/bus_write.h"
 #include "storage/record.h"
 
@@ -43,12 +44,8 @@ static void add(struct apply *a, const uint64_t *numbers, size_t count, const ch
 void state_changes_add_task(struct apply *a, const State__Task *task,
                             const State__TaskStatus *status)
 {
-    const uint64_t numbers[] = {STATE_CHANGE_TASK,
-                                task->cluster_seq,
-                                task->service_seq,
-                                (uint64_t)status->state,
-                                status->desired_stopped != 0,
-                                status->version};
+    const uint64_t numbers[] = {STATE_CHANGE_TASK,       task->cluster_seq,       task->service_seq,
+                                (uint64_t)status->state, !task_is_wanted(status), status->version};
 
     add(a, numbers, sizeof numbers / sizeof *numbers, task->id);
     bus_note_task(a, task, status);

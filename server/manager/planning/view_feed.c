@@ -17,6 +17,7 @@
 #include "server/model/task/provider.h"
 #include "server/model/task/target_health.h"
 #include "server/model/task/task_network.h"
+#include "server/model/task/task_phase.h"
 
 /* ---- workers */
 
@@ -148,6 +149,19 @@ static int feed_service(struct view *view, struct txn *txn, uint64_t seq)
 
 /* ---- tasks */
 
+static const enum view_phase view_phases[TASK_PHASE_COUNT] = {
+    [TASK_PHASE_STARTING] = VIEW_TASK_PENDING,
+    [TASK_PHASE_STARTING_SILENT] = VIEW_TASK_PENDING,
+    [TASK_PHASE_RUNNING] = VIEW_TASK_RUNNING,
+    [TASK_PHASE_RUNNING_SILENT] = VIEW_TASK_RUNNING,
+    [TASK_PHASE_ABSENT] = VIEW_TASK_STOPPING,
+    [TASK_PHASE_DRAINING] = VIEW_TASK_STOPPING,
+    [TASK_PHASE_DRAINING_SILENT] = VIEW_TASK_STOPPING,
+    [TASK_PHASE_STOPPING] = VIEW_TASK_STOPPING,
+    [TASK_PHASE_STOPPING_SILENT] = VIEW_TASK_STOPPING,
+    [TASK_PHASE_STOPPED] = VIEW_TASK_STOPPED,
+};
+
 struct health_report {
     State__HealthState checks; /* From the containers' own health checks. */
     State__HealthState targets;
@@ -197,14 +211,15 @@ static void set_health(struct view_task *put, struct health_report *report,
 static void put_task(struct view *view, const struct feed_time *time, const State__Task *task,
                      const State__TaskStatus *status)
 {
+    const enum task_phase phase = task_phase(status);
     struct view_task put = {
         .seq = task->seq,
         .worker_seq = task->worker_seq,
         .service_seq = task->service_seq,
         .deployment_seq = task->deployment_seq,
-        .phase = view_task_phase((int)status->state, status->desired_stopped),
+        .phase = view_phases[phase],
         .leaving = status->leaving,
-        .absent = status->absent,
+        .absent = phase == TASK_PHASE_ABSENT,
         .cluster_seq = task->cluster_seq,
         .group = task->group,
         .member = task->member ? task->member->number + 1 : 0,
@@ -213,7 +228,7 @@ static void put_task(struct view *view, const struct feed_time *time, const Stat
 
     set_health(&put,
                &(struct health_report){status->health, targets_health(status), status->started_ms,
-                                       status->restarted_ms, status->silent},
+                                       status->restarted_ms, task_phase_is_silent(phase)},
                time);
     view_put_task(view, &put);
 }
@@ -250,16 +265,16 @@ static void update_from_change(struct view *view, const struct change *change,
         .worker_seq = task->worker_seq,
         .service_seq = task->service_seq,
         .deployment_seq = task->deployment_seq,
-        .phase = view_task_phase(task->state, task->desired_stopped),
+        .phase = view_phases[task->phase],
         .leaving = task->leaving,
-        .absent = task->absent,
+        .absent = task->phase == TASK_PHASE_ABSENT,
         .member = task->member,
         .protected_until_ms = task->protected_until_ms,
     };
 
     set_health(&put,
                &(struct health_report){task->health, task->targets, task->started_ms,
-                                       task->restarted_ms, task->silent},
+                                       task->restarted_ms, task_phase_is_silent(task->phase)},
                time);
     view_put_task(view, &put);
 }

@@ -17,6 +17,7 @@
 #include "server/model/task/cluster_policies.h"
 #include "server/model/task/container_names.h"
 #include "server/model/task/docker_labels.h"
+#include "server/model/task/task_phase.h"
 
 static void virtual_free(Network__VirtualService *service)
 {
@@ -122,11 +123,10 @@ static struct entry entry_of(const State__TaskStatus *status)
     if (status->state < STATE__TASK_STATE__TASK_RUNNING || !map_task_address(status, &address))
         return (struct entry){UNLISTED, 0};
     /* An absent task may return, so it keeps the connections that it has answered. */
-    if (status->state != STATE__TASK_STATE__TASK_RUNNING ||
-        (status->desired_stopped && !status->absent))
+    if (!task_serves(status) && !task_is_absent(status))
         return (struct entry){EXCLUDED, address};
     if (passes(status->health))
-        return (struct entry){status->silent ? STANDBY : READY, address};
+        return (struct entry){task_is_silent(status) ? STANDBY : READY, address};
     for (size_t i = 0; i < status->n_containers; i++)
         if (!passes(status->containers[i]->health))
             return (struct entry){NOT_HEALTHY, address};

@@ -17,6 +17,7 @@
 #include "server/api/state/tables_write.h"
 #include "server/base/mem.h"
 #include "server/model/task/provider.h"
+#include "server/model/task/task_phase.h"
 
 static int invalid(struct apply *a, const char *text)
 {
@@ -259,7 +260,7 @@ static int each_fargate_task(void *context, struct txn *txn, uint64_t seq)
     if (r == 0 && task->cluster_seq == search->cluster_seq &&
         strcmp(task->capacity_provider, search->name) == 0)
         r = table_task_status(txn, seq, &status);
-    search->found = status && !status->desired_stopped;
+    search->found = status && task_is_wanted(status);
     return r < 0 ? err_up(r) : search->found;
 }
 

@@ -21,6 +21,7 @@
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/model/task/task_network.h"
+#include "server/model/task/task_phase.h"
 
 enum {
     EVENT_TASKS_MAX = 50, /* Maximum tasks listed in one event; the rest are only counted. */
@@ -240,7 +241,7 @@ static int stop_one(struct apply *a, uint64_t task_seq, const Command__StopTasks
     if (pair.task->service_seq != body->service_seq)
         return 0;
     /* Any other task keeps the cause that it has, and may have outlived its worker's record. */
-    if (!pair.status->desired_stopped && pair.status->state != STATE__TASK_STATE__TASK_STOPPED)
+    if (task_is_wanted(pair.status))
         r = find_cause(a, &pair, body, &cause);
     if (r == 0)
         r = task_ask_to_stop(a, &pair, cause.code, cause.reason, &stop_requested);

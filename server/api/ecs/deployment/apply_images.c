@@ -15,6 +15,7 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/model/task/docker_labels.h"
+#include "server/model/task/task_phase.h"
 
 static const State__ImageDigest *find_image(const State__ServiceRevision *revision,
                                             const char *container)
@@ -94,7 +95,7 @@ static int record_digests(struct apply *a, const State__Task *task, State__TaskS
         revision->images_ms = a->now_ms;
         r = table_put(a->txn, &service_revision_table, revision);
     }
-    if (r == 0 && differs && !after->desired_stopped && task->created_ms <= revision->images_ms)
+    if (r == 0 && differs && task_is_wanted(after) && task->created_ms <= revision->images_ms)
         r = mark_for_replacement(a, task, after);
     return err_up(r);
 }

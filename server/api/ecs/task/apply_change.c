@@ -22,6 +22,7 @@
 #include "server/base/must.h"
 #include "server/model/task/quantity.h"
 #include "server/model/task/target_health.h"
+#include "server/model/task/task_phase.h"
 
 struct task_batch {
     struct task_reader reader;
@@ -92,14 +93,14 @@ static int move_count(uint32_t *from, uint32_t *to)
 
 static uint32_t *cluster_counter(State__ClusterCount *count, const State__TaskStatus *status)
 {
-    if (!is_counted(status) || status->absent)
+    if (!is_counted(status) || task_is_absent(status))
         return NULL;
     return reached_running(status) ? &count->running_tasks : &count->pending_tasks;
 }
 
 static uint32_t *worker_counter(State__WorkerUsage *usage, const State__TaskStatus *status)
 {
-    if (!is_counted(status) || status->absent)
+    if (!is_counted(status) || task_is_absent(status))
         return NULL;
     return reached_running(status) ? &usage->running_tasks : &usage->pending_tasks;
 }
@@ -108,10 +109,10 @@ static uint32_t *deployment_counter(State__Deployment *deployment, const State__
 {
     if (!is_counted(status))
         return NULL;
-    if (status->desired_stopped)
+    if (!task_is_wanted(status))
         return &deployment->stopping_count;
-    return reached_running(status) && !status->silent ? &deployment->running_count
-                                                      : &deployment->pending_count;
+    return task_phase(status) == TASK_PHASE_RUNNING ? &deployment->running_count
+                                                    : &deployment->pending_count;
 }
 
 static int count_in_cluster(struct apply *a, const State__Task *task,
@@ -287,9 +288,7 @@ static void report_change(struct apply *a, const State__Task *task, const State_
                                      .restarted_ms = status->restarted_ms,
                                      .protected_until_ms = status->protected_until_ms,
                                      .member = task->member ? task->member->number + 1 : 0,
-                                     .silent = status->silent,
-                                     .absent = status->absent,
-                                     .desired_stopped = status->desired_stopped,
+                                     .phase = task_phase(status),
                                      .leaving = status->leaving,
                                      .is_order = status->changed_index == a->index},
                         });
@@ -345,10 +344,10 @@ int task_ask_to_stop(struct apply *a, const struct task_pair *pair, State__StopC
                      const char *reason, bool *out_asked)
 {
     State__TaskStatus after = *pair->status;
-    bool needs_stop = is_counted(pair->status) && !pair->status->desired_stopped, notify_worker;
+    bool needs_stop = task_is_wanted(pair->status), notify_worker;
     int r = 0;
 
-    if (pair->status->absent) {
+    if (task_is_absent(pair->status)) {
         r = task_give_up(a, pair, reason);
     } else if (needs_stop) {
         after.desired_stopped = true;
@@ -392,10 +391,10 @@ int task_give_up(struct apply *a, const struct task_pair *pair, const char *reas
         after.stopping_ms = a->now_ms;
     if (after.started_ms != 0)
         after.execution_stopped_ms = a->now_ms;
-    if (after.stop_code == STATE__STOP_CODE__STOP_NONE && !pair->status->absent)
+    if (after.stop_code == STATE__STOP_CODE__STOP_NONE && !task_is_absent(pair->status))
         after.stopped_reason = (char *)reason;
     r = task_change(a, pair, &after, true);
-    if (r < 0 || pair->status->absent) /* Its service has done without it since the loss. */
+    if (r < 0 || task_is_absent(pair->status)) /* Its service has done without it since the loss. */
         return err_up(r);
     return err_up(service_leave_steady_state(a, pair->task->service_seq));
 }

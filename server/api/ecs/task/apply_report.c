@@ -23,6 +23,7 @@
 #include "server/base/text.h"
 #include "server/model/task/channel.h"
 #include "server/model/task/interruption.h"
+#include "server/model/task/task_phase.h"
 #include "server/model/task/task_state.h"
 
 enum {
@@ -108,16 +109,16 @@ static int set_interface(struct apply *a, const State__Task *task,
 /* The end of an absent task is put down to the loss of its worker, and is not a failure. */
 static bool stopped_by_manager(const State__TaskStatus *status)
 {
-    return status->stop_code != STATE__STOP_CODE__STOP_NONE || status->absent;
+    return status->stop_code != STATE__STOP_CODE__STOP_NONE || task_is_absent(status);
 }
 
-static void set_stopped(const struct apply *a, const State__Task *task, Command__TaskReport *report,
-                        State__TaskStatus *after)
+static void set_stopped(const struct apply *a, const struct task_pair *pair,
+                        Command__TaskReport *report, State__TaskStatus *after)
 {
-    after->stopped_ms = clamp_time(report->stopped_ms, task->created_ms, a->now_ms);
+    after->stopped_ms = clamp_time(report->stopped_ms, pair->task->created_ms, a->now_ms);
     if (after->started_ms != 0)
         after->execution_stopped_ms = after->stopped_ms;
-    if (stopped_by_manager(after))
+    if (stopped_by_manager(pair->status))
         return;
     text_cut(report->reason, TEXT_REASON_BYTES);
     after->stopped_reason = report->reason;
@@ -125,13 +126,14 @@ static void set_stopped(const struct apply *a, const State__Task *task, Command_
         stop_code_name(report->stop_code) ? report->stop_code : STATE__STOP_CODE__STOP_NONE;
 }
 
-static void set_status(const struct apply *a, const State__Task *task, Command__TaskReport *report,
-                       State__TaskStatus *after)
+static void set_status(const struct apply *a, const struct task_pair *pair,
+                       Command__TaskReport *report, State__TaskStatus *after)
 {
+    const State__Task *task = pair->task;
     bool started = report->state == STATE__TASK_STATE__TASK_RUNNING || report->started_ms != 0;
 
     after->state = report->state;
-    after->silent = false;
+    after->silent = after->absent = false;
     if (report->pull_started_ms != 0 && after->pull_started_ms == 0) {
         after->pull_started_ms = clamp_time(report->pull_started_ms, task->created_ms, a->now_ms);
         after->pull_stopped_ms = clamp_time(report->pull_stopped_ms, task->created_ms, a->now_ms);
@@ -144,10 +146,9 @@ static void set_status(const struct apply *a, const State__Task *task, Command__
             after->stopping_ms = clamp_time(report->stopping_ms, task->created_ms, a->now_ms);
     }
     if (report->state == STATE__TASK_STATE__TASK_STOPPED)
-        set_stopped(a, task, report, after);
-    else if (after->absent)
+        set_stopped(a, pair, report, after);
+    else if (task_is_absent(pair->status))
         after->stop_code = STATE__STOP_CODE__STOP_SERVICE_SCHEDULER_INITIATED;
-    after->absent = false;
 }
 
 /* ---- a service's task that stopped on its own */
@@ -253,7 +254,7 @@ static int handle_final_end(struct apply *a, const struct task_pair *pair,
                             const Command__TaskReport *report, const State__TaskStatus *after,
                             enum task_ending ending)
 {
-    int r = pair->status->desired_stopped ? 0 : restarts_retire(a, pair->task, ending);
+    int r = task_is_wanted(pair->status) ? restarts_retire(a, pair->task, ending) : 0;
 
     if (r < 0 || after->state != STATE__TASK_STATE__TASK_STOPPED)
         return err_up(r);
@@ -265,7 +266,7 @@ static int handle_final_end(struct apply *a, const struct task_pair *pair,
 static int update_service(struct apply *a, const struct task_pair *pair,
                           const Command__TaskReport *report, const State__TaskStatus *after)
 {
-    bool starts_stopping = !pair->status->desired_stopped && after->desired_stopped;
+    bool starts_stopping = task_is_wanted(pair->status) && !task_is_wanted(after);
     enum task_ending ending = ENDING_REPLACED;
     int r = 0;
 
@@ -273,7 +274,7 @@ static int update_service(struct apply *a, const struct task_pair *pair,
         return 0;
     if (starts_stopping)
         r = service_leave_steady_state(a, pair->task->service_seq);
-    if (r == 0 && after->desired_stopped)
+    if (r == 0 && !task_is_wanted(after))
         r = restarts_find_ending(a, pair->task, report, after, &ending);
     if (r == 0 && ending != ENDING_REPLACED)
         return err_up(handle_final_end(a, pair, report, after, ending));
@@ -379,7 +380,7 @@ static bool changes_status(const State__TaskStatus *status, Command__TaskReport 
 {
     if (task_state_may_move(status->state, report->state))
         return true;
-    if (status->silent) /* Any report shows that the worker has the task. */
+    if (task_is_silent(status)) /* Any report shows that the worker has the task. */
         return true;
     if (report->state != status->state)
         return false;
@@ -434,7 +435,7 @@ static int update_in_same_state(struct apply *a, const struct task_pair *pair,
     after.silent = false;
     after.health = health_of(report);
     set_containers(&stored, report, &after);
-    r = after.absent ? lost_task_return(a, pair, &after, &must_stop) : 0;
+    r = task_is_absent(pair->status) ? lost_task_return(a, pair, &after, &must_stop) : 0;
     if (r == 0)
         r = restarts_find_failure(a, pair, report, &was_restarted);
     if (r < 0)
@@ -442,7 +443,7 @@ static int update_in_same_state(struct apply *a, const struct task_pair *pair,
     if (was_restarted)
         after.restarted_ms = a->now_ms;
     fails = after.health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY &&
-            pair->status->health != after.health && !after.desired_stopped;
+            pair->status->health != after.health && task_is_wanted(&after);
     if (after.n_targets > 0)
         r = apply_grace_period(a, pair, &after, &fails);
     if (r == 0)
@@ -464,7 +465,7 @@ static int is_outdated(struct apply *a, const struct task_pair *pair,
     struct loaded *usage;
     int r;
 
-    if (!pair->status->silent || report->state == STATE__TASK_STATE__TASK_STOPPED)
+    if (!task_is_silent(pair->status) || report->state == STATE__TASK_STATE__TASK_STOPPED)
         return 0;
     r = load_usage(a, pair->task->worker_seq, &usage);
     return r < 0 ? err_up(r) : r > 0 || !usage->usage->connected;
@@ -505,7 +506,7 @@ static int apply_one(struct apply *a, uint64_t worker_seq, Command__TaskReport *
         return err_up(update_in_same_state(a, &pair, report));
     after = *pair.status;
     after.health = health_of(report);
-    set_status(a, pair.task, report, &after);
+    set_status(a, &pair, report, &after);
     set_containers(&stored, report, &after);
     r = images_pin(a, &pair, &after);
     if (r == 0)

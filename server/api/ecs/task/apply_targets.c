@@ -21,6 +21,7 @@
 #include "server/model/task/interruption.h"
 #include "server/model/task/provider.h"
 #include "server/model/task/target_health.h"
+#include "server/model/task/task_phase.h"
 
 enum { REASON_BYTES_MAX = 64, DESCRIPTION_BYTES_MAX = 512 };
 
@@ -215,7 +216,7 @@ static int remove_task_target(struct apply *a, const struct task_pair *pair, uin
             remaining[after.n_targets++] = pair->status->targets[i];
     if (after.n_targets == 0)
         after.drain_until_ms = 0;
-    return err_up(task_change(a, pair, &after, after.drain_until_ms == 0));
+    return err_up(task_change(a, pair, &after, !task_drains(&after)));
 }
 
 static int update_task_target(struct apply *a, const Command__TargetVerdict *verdict)
@@ -230,9 +231,10 @@ static int update_task_target(struct apply *a, const Command__TargetVerdict *ver
     target = target_of(pair.status, verdict->group_seq);
     if (!target)
         return 0;
-    if (pair.status->drain_until_ms != 0)
+    if (task_drains(pair.status))
         return verdict->drained ? err_up(remove_task_target(a, &pair, verdict->group_seq)) : 0;
-    if (pair.status->absent && health && health->state == STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
+    if (task_is_absent(pair.status) && health &&
+        health->state == STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
         return err_up(remove_task_target(a, &pair, verdict->group_seq));
     return health && task_serves(pair.status) ? err_up(set_health(a, &pair, target, health)) : 0;
 }

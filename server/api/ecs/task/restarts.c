@@ -8,6 +8,7 @@
 #include "server/model/task/docker_labels.h"
 #include "server/model/task/interruption.h"
 #include "server/model/task/restart_rule.h"
+#include "server/model/task/task_phase.h"
 
 /* The rule of a task's first container, and that container in its report, or NULL. */
 struct ruled {
@@ -101,7 +102,7 @@ int restarts_find_failure(struct apply *a, const struct task_pair *pair,
     struct ruled ruled = {0};
     int r = 0;
 
-    if (pair->task->service_seq != 0 && !status->desired_stopped && *report->cause)
+    if (pair->task->service_seq != 0 && task_is_wanted(status) && *report->cause)
         r = read_rule(a, pair->task, report, &ruled);
     if (ruled.container)
         before = find_container(status->containers, status->n_containers, ruled.container->name);

@@ -10,6 +10,7 @@
 #include "server/api/volumes/tables_write.h"
 #include "server/model/task/member.h"
 #include "server/model/task/target_health.h"
+#include "server/model/task/task_phase.h"
 #include "server/model/task/volume_name.h"
 
 enum { QUICK_RESTART_MS = 10 * 60 * 1000 }; /* A task that lasted less counts in Slot.restarts. */
@@ -136,7 +137,7 @@ static int check_member(struct apply *a, const struct placing *placing, const St
 
 static bool is_gone(const State__TaskStatus *status)
 {
-    return !status || status->desired_stopped;
+    return !status || !task_is_wanted(status);
 }
 
 /* Load balancers count only without a health check, because a standby fails theirs. */
@@ -144,7 +145,7 @@ static bool is_healthy(const State__TaskStatus *status)
 {
     State__HealthState health;
 
-    if (is_gone(status) || status->state != STATE__TASK_STATE__TASK_RUNNING || status->silent)
+    if (!status || task_phase(status) != TASK_PHASE_RUNNING)
         return false;
     health = status->health == STATE__HEALTH_STATE__HEALTH_NONE ? targets_health(status)
                                                                 : status->health;
@@ -382,12 +383,12 @@ int tied_lose(struct apply *a, const struct task_pair *pair, const State__Worker
     if (r != 0 || (!task->member && policy_of_service(service->service) != VOLUMES_HOLD))
         return r < 0 ? err_up(r) : 0;
     r = claim_held(a, task, worker, &is_held, &is_restored);
-    if (!pair->status->desired_stopped)
+    if (task_is_wanted(pair->status))
         *out_stays = is_held || task->member;
     else
         *out_stays =
             task->member && !is_restored && worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE;
-    if (r < 0 || !*out_stays || after.silent)
+    if (r < 0 || !*out_stays || task_is_silent(&after))
         return err_up(r);
     return err_up(task_mark_silent(a, pair, &after));
 }

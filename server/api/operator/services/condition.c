@@ -11,6 +11,7 @@
 #include "server/api/operator/services/event_reasons.h"
 #include "server/api/operator/services/service_addresses.h"
 #include "server/api/volumes/waits.h"
+#include "server/model/task/task_phase.h"
 
 enum {
     RECENT_MINUTES = 10,
@@ -185,7 +186,7 @@ struct unhealthy_count {
  */
 static bool is_spared(const State__TaskStatus *status)
 {
-    if (status->health != STATE__HEALTH_STATE__HEALTH_UNKNOWN || status->silent)
+    if (status->health != STATE__HEALTH_STATE__HEALTH_UNKNOWN || task_is_silent(status))
         return false;
     for (size_t i = 0; i < status->n_containers; i++)
         if (status->containers[i]->health == STATE__HEALTH_STATE__HEALTH_UNHEALTHY)
