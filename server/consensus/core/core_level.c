@@ -218,7 +218,8 @@ static void on_level_raised(void *context, struct proposal *proposal,
     core->level.proposed = 0;
 }
 
-uint32_t lead_common_level(const struct core *core)
+/* Return the highest level that all members support. */
+static uint32_t lead_common_level(const struct core *core)
 {
     struct member below[LIMIT_MANAGERS];
     uint32_t level = core->config.highest_level;

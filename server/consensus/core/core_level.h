@@ -57,6 +57,4 @@ Command__Problem *core_level_problem(const struct core *core, const struct call 
 /* Return NULL if a joining manager's version fits the cluster's level, or else an error message
  * that the caller frees. */
 char *core_level_check_join(const struct core *core, const Peer__Join *join);
-/* Return the highest level that all members support. */
-uint32_t lead_common_level(const struct core *core);
 void lead_level_turn(struct core *core); /* On the leader, raise the level to that. */

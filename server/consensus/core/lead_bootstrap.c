@@ -90,7 +90,7 @@ static void propose_settings(struct core *core)
     settings->region = mem_string(core->config.region);
     settings->account = mem_string(core->config.account);
     settings->cluster = mem_string(core->config.cluster);
-    settings->level = lead_common_level(core);
+    settings->level = core->config.highest_level;
     settings->guarded_default = settings->level >= GUARDED_LEVEL;
     settings->aws_speed = core->config.aws_speed;
     put_bytes(&settings->ca_certificate, core->config.authority);
