@@ -339,7 +339,6 @@ struct driver *driver_new(uint64_t seed, const char *dir, bool has_all_controlle
         .raft_heartbeat_ms = 500,
         .worker_heartbeat_ms = 10000,
         .worker_lost_ms = 60000,
-        .level = levels_known.highest,
         .journal_bytes = seed % 2 ? 64 << 10 : 0,
         .net = {.near_us = 100, .far_us = 500, .jitter_us = 50, .resend_us = 200 * SIM_MS},
         .disk_us = 300,

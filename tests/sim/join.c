@@ -1,4 +1,5 @@
 #include "tests/sim/join.h"
+#include "proto/level/level.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -113,6 +114,8 @@ static void send_join(struct join *join)
     size_t len;
 
     body.version = PEERS_VERSION;
+    body.lowest_level = levels_known.lowest;
+    body.highest_level = levels_known.highest;
     body.token = (char *)token_format(&token, text);
     body.record = (char *)member_format(&join->member, record);
     body.request.data = (uint8_t *)join_requests[join->config.number - 1];

@@ -379,7 +379,7 @@ static void operate(struct script *script, const struct statement *statement)
             script_fail(script, "nobody leads who could %s", actions[i].word);
 }
 
-/* "upgrade m1": the manager continues with the next version of the program. */
+/* "upgrade m1": the manager continues with the current release. */
 static void upgrade(struct script *script, const struct statement *statement)
 {
     struct targets targets = targets_of(script, statement->words[1]);

@@ -93,7 +93,7 @@ static const struct {
     SETTING("manager-lost", manager_lost_ms, MS, false),
     SETTING("voters", voters, NUMBER, false),
     SETTING("keep-entries", keep_entries, NUMBER, false),
-    SETTING("level", level, NUMBER, false),
+    SETTING("starts-older", starts_older, NUMBER, false),
     SETTING("reserve", reserve_mb, NUMBER, false),
     SETTING("near", net.near_us, US, false),
     SETTING("far", net.far_us, US, false),

@@ -209,7 +209,7 @@ void sim_manager_upgrade(struct sim_manager *manager, size_t via)
 {
     bool was_up = manager->up;
 
-    manager->program = manager->config.plan->level + 1;
+    manager->program = levels_known.highest;
     if (!was_up)
         return;
     sim_manager_stop(manager);
@@ -310,9 +310,7 @@ struct sim_manager *sim_manager_new(const struct sim_manager_config *config)
 
     manager->config = *config;
     list_init(&manager->probe_answers);
-    manager->program = config->plan->level;
-    if (manager->program > 0 && config->first_count == 0)
-        manager->program++;
+    manager->program = config->first_count > 0 ? first_level(config->plan) : levels_known.highest;
     snprintf(manager->name, sizeof manager->name, "m%u", config->number);
     make_directories(manager);
     manager->turn.due = turn_due;

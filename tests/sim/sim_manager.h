@@ -61,8 +61,8 @@ void sim_manager_crash(struct sim_manager *manager, enum plan_moment moment, boo
 
 void sim_manager_stop(struct sim_manager *manager); /* Clean shutdown. */
 
-/* Switch to the next program version, which joining managers run from the beginning. If the manager
- * is up, restart it now. That version supports one more level, which adds draining and activating
+/* Switch to the current release, which joining managers run from the beginning. If the manager is
+ * up, restart it now. The simulator pretends that this release added draining and activating
  * workers. */
 void sim_manager_upgrade(struct sim_manager *manager, size_t via);
 void sim_manager_pause(struct sim_manager *manager);

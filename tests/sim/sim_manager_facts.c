@@ -134,7 +134,7 @@ static void report_given(struct sim_manager *manager, struct txn *txn, uint64_t 
 static void report_level(struct sim_manager *manager, uint64_t index,
                          const Command__Command *command)
 {
-    const struct levels newest = manager_levels(manager);
+    const struct levels newest = manager_levels();
     struct fact fact = {.kind = FACT_NEEDED, .level = {.index = index}};
 
     fact.level.level = level_needed(&newest, &command->base, NULL);
@@ -142,7 +142,7 @@ static void report_level(struct sim_manager *manager, uint64_t index,
         fact.kind = FACT_RAISED;
         fact.level.level = command->raise_level->level;
     }
-    if (fact.level.level > manager->config.plan->level) /* The cluster starts at that level. */
+    if (fact.level.level > first_level(manager->config.plan))
         manager_report_fact(manager, fact);
 }
 
@@ -174,9 +174,8 @@ static void report_command(struct sim_manager *manager, struct txn *txn, uint64_
 static bool is_reported(const struct sim_manager *manager, uint64_t kind)
 {
     return kind == COMMAND__COMMAND__BODY_LOSE_WORKERS ||
-           (manager->program > 0 &&
-            (kind == COMMAND__COMMAND__BODY_RAISE_LEVEL ||
-             kind == COMMAND__COMMAND__BODY_UPDATE_CONTAINER_INSTANCES_STATE)) ||
+           kind == COMMAND__COMMAND__BODY_RAISE_LEVEL ||
+           kind == COMMAND__COMMAND__BODY_UPDATE_CONTAINER_INSTANCES_STATE ||
            (manager->core->leads && (kind == COMMAND__COMMAND__BODY_PLACE_TASKS ||
                                      kind == COMMAND__COMMAND__BODY_RUN_TASK));
 }
@@ -375,9 +374,7 @@ void manager_report_startup(struct sim_manager *manager)
     manager->reported_up = true;
     manager->seen_changes = UINT64_MAX;
     manager_report_fact(manager, fact);
-    if (manager->program > 0)
-        manager_report_fact(manager,
-                            (struct fact){.kind = FACT_KNOWS, .level = {manager->program, 0}});
+    manager_report_fact(manager, (struct fact){.kind = FACT_KNOWS, .level = {manager->program, 0}});
     if (!manager->core->turn.raft)
         return; /* Its disk is full. */
     report_voters(manager);

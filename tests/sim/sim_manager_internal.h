@@ -23,7 +23,7 @@ struct sim_manager {
     struct inspector inspector;
     struct rng rng;
 
-    uint32_t program; /* The highest level that it supports; 0 if levels are not used. */
+    uint32_t program;             /* The highest level that it supports. */
     struct manager_identity self; /* The id is 0 until it is a member. */
     bool is_first; /* It has no state yet and is one of the cluster's initial members. */
     bool up, paused, removed;
@@ -88,7 +88,10 @@ void manager_work_due(struct event *event);
 
 /* Return the levels of the newest program. An older program is the same code, limited to its
  * level. */
-struct levels manager_levels(const struct sim_manager *manager);
+struct levels manager_levels(void);
+
+/* Return the level at which the cluster starts. */
+uint32_t first_level(const struct sim_plan *plan);
 
 /* ---- sim_manager_probes.c: probes of workers' machines */
 bool manager_probe(void *manager, const char *address, const struct machine_probe *probe);

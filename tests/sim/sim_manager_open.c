@@ -160,18 +160,26 @@ static void accepted(void *context, struct pipe *pipe, enum net_port port)
 
 /* ---- opening */
 
-struct levels manager_levels(const struct sim_manager *manager)
+struct levels manager_levels(void)
 {
-    static const struct level_row rows[] = {
-        {&operator__drain_worker_request__descriptor, NULL, 2},
-        {&operator__activate_worker_request__descriptor, NULL, 2},
-        {&command__update_container_instances_state__descriptor, NULL, 2},
+    static struct level_row rows[] = {
+        {.type = &operator__drain_worker_request__descriptor},
+        {.type = &operator__activate_worker_request__descriptor},
+        {.type = &command__update_container_instances_state__descriptor},
     };
+    const size_t count = sizeof rows / sizeof *rows;
 
-    return manager->program == 0 ? (struct levels){0}
-                                 : (struct levels){.highest = manager->config.plan->level + 1,
-                                                   .rows = rows,
-                                                   .row_count = sizeof rows / sizeof *rows};
+    for (size_t i = 0; i < count; i++)
+        rows[i].level = levels_known.highest;
+    return (struct levels){.lowest = levels_known.lowest,
+                           .highest = levels_known.highest,
+                           .rows = rows,
+                           .row_count = count};
+}
+
+uint32_t first_level(const struct sim_plan *plan)
+{
+    return levels_known.highest - plan->starts_older;
 }
 
 static void open_peers(struct sim_manager *manager)
@@ -234,7 +242,7 @@ static int open_core(struct sim_manager *manager)
         .reservations_ms = plan->has_capacity ? POOL_INTERVAL_MS : 0,
         .voters = plan->voters,
         .worker_flapping_ms = plan->worker_flapping_ms,
-        .levels = manager_levels(manager),
+        .levels = manager_levels(),
         .highest_level = manager->program,
         .seed = rng_next(&manager->rng),
         .fatal = manager->fatal,

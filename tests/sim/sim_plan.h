@@ -46,7 +46,7 @@ enum {
     X(PROMOTE, "promote")           /* Manager a. */                                               \
     X(DEMOTE, "demote")             /* Manager a. */                                               \
     X(TRANSFER, "transfer")         /* Leadership to manager a. */                                 \
-    X(UPGRADE, "upgrade")           /* Manager a switches to the next program version. */          \
+    X(UPGRADE, "upgrade")           /* Manager a switches to the current release. */               \
     X(KILL_AGENT, "kill-agent")     /* Worker a's agent; its tasks keep running. */                \
     X(POWER_WORKER, "power-worker") /* Worker a; amount 1: it never comes back. */                 \
     X(PAUSE_AGENT, "pause-agent")   /* Worker a's agent. */
@@ -83,9 +83,8 @@ struct sim_plan {
     unsigned worker_heartbeat_ms, worker_lost_ms, worker_grace_ms, worker_flapping_ms;
     unsigned manager_lost_ms, voters;
     uint64_t keep_entries;
-    /* The highest level that the initial managers' program supports; the next version supports one
-     * more (sim_manager.h). 0 disables levels. */
-    unsigned level;
+    /* The initial managers run the previous release, until they are upgraded (sim_manager.h). */
+    bool starts_older;
     size_t journal_bytes; /* 0: every turn that stores something commits. */
     unsigned reserve_mb;  /* Reserved on each manager's disk. */
     bool placed;          /* Use the zones below; otherwise assign zones round-robin. */

@@ -6,6 +6,7 @@
 #include "server/base/mem.h"
 
 enum {
+    FIRST_FAULT_S = 10, /* The cluster is bootstrapped by then. */
     NOISE_MIN_S = 600,
     NOISE_MAX_S = 2400,
     QUIET_S = 300,
@@ -249,7 +250,7 @@ static void draw_fault(struct draw *draw, uint64_t at_us)
 static void draw_faults(struct draw *draw)
 {
     uint64_t gap_us = log_uniform(draw, 4, 80) * SIM_S;
-    uint64_t at_us = 10 * SIM_S + sim_around(&draw->rng, gap_us);
+    uint64_t at_us = FIRST_FAULT_S * SIM_S + sim_around(&draw->rng, gap_us);
 
     for (; draw->weight > 0 && at_us < draw->plan->noise_us;
          at_us += 1 + sim_around(&draw->rng, gap_us))
@@ -261,19 +262,20 @@ static void draw_faults(struct draw *draw)
 static void draw_upgrade(struct draw *draw, const struct sim *sim)
 {
     struct sim_plan *plan = draw->plan;
+    const uint64_t first_us = FIRST_FAULT_S * SIM_S;
     uint64_t gap_us = plan->noise_us / (plan->managers + 1);
     size_t first;
 
     sim_stream(sim, SIM_PLAN, 1, &draw->rng);
     if (rng_below(&draw->rng, 2) == 0)
         return;
-    plan->level = 1;
+    plan->starts_older = true;
     first = rng_below(&draw->rng, plan->managers);
     for (size_t i = 0; i < plan->managers; i++)
         sim_plan_add(plan, (struct plan_fault){
                                .kind = FAULT_UPGRADE,
                                .a = (uint32_t)((first + i) % plan->managers),
-                               .at_us = gap_us * i + between(draw, 1, gap_us),
+                               .at_us = first_us + gap_us * i + between(draw, 1, gap_us),
                            });
 }
 

@@ -231,7 +231,7 @@ static void update_index(struct map_workload *maps)
     scope(txn_abort) struct txn *txn = NULL;
     struct core_status status;
 
-    if (!sim_manager_status(maps->leader, &status) || status.level < MAP_PARTS_LEVEL) {
+    if (!sim_manager_status(maps->leader, &status)) {
         map_index_fini(&maps->index);
         return;
     }
@@ -245,7 +245,7 @@ static bool has_map(const struct sim_manager *manager)
 {
     struct core_status status;
 
-    return manager && sim_manager_status(manager, &status) && status.level >= MAP_FIRST_LEVEL;
+    return manager && sim_manager_status(manager, &status) && status.level > 0;
 }
 
 static void watch(struct map_workload *maps, uint32_t index, const Network__Map *whole)

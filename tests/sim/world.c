@@ -435,20 +435,6 @@ static void add_clients(struct world *world)
     }
 }
 
-/* Some workloads need level 2, 3 or 4. The map also starts in a cluster that is upgraded to 2. */
-static unsigned first_level(const struct sim_plan *plan)
-{
-    const bool needs_level = plan->has_capacity || plan->has_backups;
-
-    if (sim_plan_has_other_controllers(plan))
-        return 4;
-    if ((plan->has_leases || plan->has_volumes) && plan->level < 3)
-        return 3;
-    if (plan->has_map && plan->level == 0)
-        return 3;
-    return needs_level && plan->level < 2 ? 2 : plan->level;
-}
-
 static void on_log_event(void *context, enum log_level level, const char *event)
 {
     struct world *world = context;
@@ -462,7 +448,6 @@ struct world *world_new(const struct world_config *config)
     struct world *world = mem_new(struct world);
 
     world->plan = *config->plan;
-    world->plan.level = first_level(config->plan);
     world->facts_to = config->facts;
     world->on_fact = config->on_fact;
     world->on_fact_context = config->context;
