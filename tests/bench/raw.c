@@ -23,6 +23,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "proto/level/level.h"
 #include "proto/limits/api.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
@@ -286,6 +287,8 @@ static void open_core(struct node *node, unsigned number)
         .raft_heartbeat_ms = HEARTBEAT_MS,
         .worker_heartbeat_ms = 1000,
         .worker_lost_ms = 3000,
+        .levels = levels_known,
+        .highest_level = levels_known.highest,
         .seed = number + 1,
         .send = send_to_peer,
         .push = push_to_peers,

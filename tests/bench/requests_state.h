@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "proto/level/agent_version.h"
+#include "proto/level/version.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/tables_write.h"
 #include "server/services/codedeploy/api/tables.h"
@@ -91,7 +91,7 @@ static inline void add_worker(unsigned number)
     body.id = id;
     body.session = 1;
     body.key = id;
-    body.version = AGENT_STATEFUL_RELEASE;
+    body.version = (char *)version_text;
     body.cluster = "default";
     body.name = name;
     body.zone = zone;

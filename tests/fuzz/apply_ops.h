@@ -14,6 +14,7 @@
 #include "proto/command.pb-c.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
+#include "tests/unit/cluster_settings.h"
 
 struct source {
     const uint8_t *at;
@@ -309,18 +310,32 @@ static inline void ops_setup_service(const char *name, struct buffer *out)
     ops_pack(&command, out);
 }
 
-enum { OPS_SETUP = 7 };
+static inline void ops_bootstrap(uint32_t level, struct buffer *out)
+{
+    State__Settings settings = settings_at(level);
+    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
+    Command__Command command = COMMAND__COMMAND__INIT;
 
-/* Pack one of the setup commands that start every history: workers 1 to 3 in "default", services
- * web and api. */
+    body.settings = &settings;
+    command.body_case = COMMAND__COMMAND__BODY_BOOTSTRAP;
+    command.bootstrap = &body;
+    ops_pack(&command, out);
+}
+
+enum { OPS_SETUP = 8 };
+
+/* Pack one of the setup commands that start every history: the settings, workers 1 to 3 in
+ * "default", services web and api. */
 static inline void ops_setup(unsigned step, struct buffer *out)
 {
-    if (step < 3)
-        ops_setup_worker(step + 1, out);
-    else if (step < 5)
-        ops_setup_definition(step == 3 ? "web" : "api", step == 3 ? 0 : 8080, out);
+    if (step == 0)
+        ops_bootstrap(CURRENT_LEVEL, out);
+    else if (step <= 3)
+        ops_setup_worker(step, out);
+    else if (step <= 5)
+        ops_setup_definition(step == 4 ? "web" : "api", step == 4 ? 0 : 8080, out);
     else
-        ops_setup_service(step == 5 ? "web" : "api", out);
+        ops_setup_service(step == 6 ? "web" : "api", out);
 }
 
 /* Choose a command body. `weights` is in field order and favours task commands. Among the later

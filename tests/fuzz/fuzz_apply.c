@@ -92,9 +92,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     open_once();
     if (len > 0 && data[0] == RAW) {
         scope(txn_abort) struct txn *txn = NULL;
+        scope(buffer_fini) struct buffer bootstrap = {0};
 
         must(env_write(env, &txn) == 0);
-        apply_one(txn, 1, (struct bytes){data + 1, len - 1});
+        ops_bootstrap(CURRENT_LEVEL, &bootstrap);
+        apply_one(txn, 1, (struct bytes){bootstrap.base, bootstrap.len});
+        apply_one(txn, 2, (struct bytes){data + 1, len - 1});
         return 0;
     }
     must(run(data, len) == run(data, len));

@@ -7,12 +7,13 @@
 #include "server/api/state/tables_write.h"
 #include "server/base/must.h"
 #include "server/manager/features/dns/dns_answer.h"
+#include "tests/unit/cluster_settings.h"
 
 static struct dns_answerer *oracle;
 
 static void fill(struct env *env)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     State__Namespace within = STATE__NAMESPACE__INIT;
     State__Registry registry = STATE__REGISTRY__INIT;
     Discovery__DnsConfig dns = DISCOVERY__DNS_CONFIG__INIT;

@@ -500,7 +500,6 @@ static inline void add_fixture(const struct fixture *fixture)
         json_object_set(variables, fixture->variable, at(response, fixture->path));
 }
 
-/* Open an empty cluster at this level, and create eve. */
 static inline void init_variables(void)
 {
     variables = json_object();
@@ -512,12 +511,11 @@ static inline void init_variables(void)
         "'Service':['ecs-tasks.amazonaws.com','fis.amazonaws.com','scheduler.amazonaws.com']}}");
 }
 
-static inline void open_access_at(uint32_t level)
+/* Open an empty cluster, and create eve. */
+static inline void open_empty_access(void)
 {
     cluster_capability = "cais.efs.any";
     open_cluster();
-    for (uint32_t next = 1; next <= level; next++)
-        world_raise_level(next);
     init_variables();
     create_eve();
 }
@@ -530,7 +528,7 @@ static inline void open_access(void)
                       ",'service':['ECS'],"
                       "'userIdentity':{'principalId':['ann']}}}");
 
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     for (size_t i = 0; i < ROWS(fixtures); i++)
         add_fixture(&fixtures[i]);
     register_worker_of(3, "fleet");

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "proto/level/version.h"
 #include "tests/unit/api_world.h"
 
 #define ARN     "arn:aws:ecs:us-east-1:000000000000:"
@@ -44,7 +45,7 @@ static inline void register_worker_of(int number, const char *provider)
     body.address = (char *)"127.0.0.1";
     body.cpu = WORKER_CPU;
     body.memory = WORKER_MEMORY;
-    body.version = (char *)"0.1.0";
+    body.version = (char *)version_text;
     body.attributes = attributes;
     body.n_attributes = 1;
     if (cluster_balancers)

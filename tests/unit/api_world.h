@@ -24,6 +24,7 @@
 #include "server/base/mem.h"
 #include "server/manager/http/http_server.h"
 #include "tests/unit/cases.h"
+#include "tests/unit/cluster_settings.h"
 
 enum { WORLD_WORKERS = 3, NO_OUTCOME = -1 };
 
@@ -56,7 +57,8 @@ struct world {
 };
 
 static struct world world;
-static bool world_checks_signatures; /* Signatures are checked. */
+static uint32_t world_level = CURRENT_LEVEL; /* The level at which world_bootstrap() starts. */
+static bool world_checks_signatures;         /* Signatures are checked. */
 static const struct https_config *world_https;
 static struct api_settings world_settings;
 
@@ -93,28 +95,28 @@ static inline void world_do(Command__Command *command)
 
 static inline void world_bootstrap(void)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = settings_at(world_level);
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
     Command__Command command = COMMAND__COMMAND__INIT;
 
-    settings.region = (char *)"us-east-1";
-    settings.account = (char *)"000000000000";
     body.settings = &settings;
     command.body_case = COMMAND__COMMAND__BODY_BOOTSTRAP;
     command.bootstrap = &body;
     world_do(&command);
+    world.level = settings.level;
 }
 
-static inline void world_raise_level(uint32_t level)
+/* Raise the level to the current one. */
+static inline void world_upgrade(void)
 {
     Command__RaiseLevel body = COMMAND__RAISE_LEVEL__INIT;
     Command__Command command = COMMAND__COMMAND__INIT;
 
-    body.level = level;
+    body.level = levels_known.highest;
     command.body_case = COMMAND__COMMAND__BODY_RAISE_LEVEL;
     command.raise_level = &body;
     world_do(&command);
-    world.level = level;
+    world.level = body.level;
 }
 
 /* Place the tasks of a RunTask as the leader would: round-robin over the workers, whose seqs are 1,
@@ -334,6 +336,14 @@ static inline void world_close(void)
     rmdir(world.dir);
     pthread_cond_destroy(&world.changed);
     pthread_mutex_destroy(&world.lock);
+}
+
+/* Replace the cluster by one that `set_up` opens at this level. */
+static inline void world_reopen_at(uint32_t level, void (*set_up)(void))
+{
+    world_close();
+    world_level = level;
+    set_up();
 }
 
 /* ---- a client */

@@ -1,5 +1,5 @@
 /*
- * A fixture for tests of apply: one environment, one write transaction that is never committed, and
+ * A fixture for tests of apply: a new cluster, one write transaction that is never committed, and
  * one-line helpers for commands. After every command the tables are checked for consistency, and a
  * refused command must have changed nothing.
  */
@@ -17,6 +17,7 @@
 #include "server/api/state/tables_check.h"
 #include "server/base/mem.h"
 #include "tests/unit/cases.h"
+#include "tests/unit/cluster_settings.h"
 
 struct world {
     char dir[32];
@@ -24,14 +25,17 @@ struct world {
     struct txn *txn;
     uint64_t index;
     uint64_t now_ms;
+    State__Settings settings;       /* For code that does not read them from the tables. */
     struct changes changes;         /* Changes made by the last command. */
     Command__CommandResult *result; /* Result of the last command. */
     int error;                      /* If set, apply must fail with it. */
 };
 
 static struct world w;
+static uint32_t world_level = CURRENT_LEVEL; /* The level at which world_open() starts. */
 
-static inline void world_open(void)
+/* Open tables that are not bootstrapped. */
+static inline void world_open_empty(void)
 {
     w = (struct world){.now_ms = 1700000000000, .dir = "/tmp/apply-XXXXXX"};
     ck_assert_ptr_nonnull(mkdtemp(w.dir));
@@ -122,6 +126,49 @@ static inline void ck_assert_refused(Command__ErrorCode code, const char *text)
     ck_assert_msg(w.result->problem != NULL, "not refused; expected: %s", text);
     ck_assert_int_eq(w.result->problem->code, code);
     ck_assert_str_eq(w.result->problem->text, text);
+}
+
+static inline void world_open_with(State__Settings settings)
+{
+    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
+
+    world_open_empty();
+    w.settings = settings;
+    body.settings = &settings;
+    APPLY(BOOTSTRAP, bootstrap, &body);
+    ck_assert_done();
+}
+
+static inline void world_open(void)
+{
+    world_open_with(settings_at(world_level));
+}
+
+/* Replace the cluster by a new one at this level. */
+static inline void world_reopen_at(uint32_t level)
+{
+    world_close();
+    world_open_with(settings_at(level));
+}
+
+/* Raise the level to the current one. */
+static inline void world_upgrade(void)
+{
+    Command__RaiseLevel body = COMMAND__RAISE_LEVEL__INIT;
+
+    body.level = w.settings.level = levels_known.highest;
+    APPLY(RAISE_LEVEL, raise_level, &body);
+    ck_assert_done();
+}
+
+/* Replace the cluster by a new lab that imitates AWS. */
+static inline void world_reopen_like_aws(void)
+{
+    State__Settings settings = current_settings();
+
+    settings.aws_speed = 1;
+    world_close();
+    world_open_with(settings);
 }
 
 static inline bool changed(enum change_kind kind, uint64_t seq)

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/level/level.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_check.h"
@@ -132,6 +133,8 @@ static inline void start(struct server *server)
         .raft_heartbeat_ms = 50,
         .worker_heartbeat_ms = 1000,
         .worker_lost_ms = 3000,
+        .levels = levels_known,
+        .highest_level = levels_known.highest,
         .seed = server->id + CORES * server->starts++,
         .send = send_packet,
         .push = push,

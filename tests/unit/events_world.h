@@ -275,7 +275,6 @@ static inline void end_job(struct job *job, Command__AttemptOutcome outcome)
 static inline void events_world_open(void)
 {
     world_open();
-    world_raise_level(2);
     leader_change();
 }
 

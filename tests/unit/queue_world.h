@@ -19,19 +19,6 @@ static char handles[128][80];
 static struct buffer
     last_response; /* The last response, or "NAME: text" for an error, with ' for ". */
 
-static inline void queues_open_at(uint32_t level)
-{
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
-
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
-    settings.level = level;
-    bootstrap.settings = &settings;
-    world_open();
-    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
-}
-
 static inline void queues_close(void)
 {
     buffer_fini(&last_response);
@@ -61,11 +48,9 @@ static inline void render_last_response(const struct operation *operation,
                                         const ProtobufCMessage *request,
                                         Command__Problem **out_problem)
 {
-    const State__Settings settings = {.region = (char *)"us-east-1",
-                                      .account = (char *)"000000000000"};
     scope(message_free) ProtobufCMessage *response = message_new(operation->response);
     struct render render = {.txn = w.txn,
-                            .settings = &settings,
+                            .settings = &w.settings,
                             .request = request,
                             .result = w.result,
                             .origin = "http://m",

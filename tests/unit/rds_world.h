@@ -4,6 +4,7 @@
 #pragma once
 
 #include "proto/codec/json.h"
+#include "proto/level/version.h"
 #include "server/base/text.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/manager/plan.h"
@@ -15,7 +16,6 @@
     "'DBInstanceIdentifier':'new','Engine':'postgres','DBInstanceClass':'db.t3.micro',"            \
     "'MasterUsername':'app','ManageMasterUserPassword':true,'CopyTagsToSnapshot':true"
 
-static State__Settings settings = STATE__SETTINGS__INIT;
 static struct rng rng;
 static struct buffer printed;
 static const char *subject; /* The instance whose tasks are run. */
@@ -47,7 +47,7 @@ static inline const char *call(const char *name, const char *members)
     scope(message_free) ProtobufCMessage *request = NULL,
                                          *response = message_new(operation->response);
     scope(problem_free) Command__Problem *problem = NULL;
-    struct render render = {w.txn, &settings, .response = response};
+    struct render render = {w.txn, &w.settings, .response = response};
 
     for (char *at = json; (at = strchr(at, '\''));)
         *at = '"';
@@ -86,7 +86,7 @@ static inline size_t count(enum table table)
 static inline void reconcile(void)
 {
     for (bool has_progressed = true; has_progressed;) {
-        struct db_plan plan = {w.txn, &settings, w.now_ms, .backup_secret = "restic"};
+        struct db_plan plan = {w.txn, &w.settings, w.now_ms, .backup_secret = "restic"};
 
         has_progressed = false;
         ck_assert_int_eq(db_plan_instances(&plan), 0);
@@ -120,7 +120,7 @@ static inline void allow_snapshots(void)
     change("UpdateSettings", "'set':[{'name':'rds-backups','value':'/backups'}]");
 }
 
-static inline void join_worker(unsigned number, char *zone, char *version, char *attribute_name)
+static inline void join_worker(unsigned number, char *zone, char *attribute_name)
 {
     Command__RegisterWorker worker = COMMAND__REGISTER_WORKER__INIT;
     Ecs__Attribute attribute = ECS__ATTRIBUTE__INIT, *attributes = &attribute;
@@ -129,7 +129,7 @@ static inline void join_worker(unsigned number, char *zone, char *version, char 
     worker.id = worker.name = id_of(number);
     worker.cluster = "default";
     worker.zone = zone;
-    worker.version = version;
+    worker.version = (char *)version_text;
     worker.cpu = worker.memory = 4096;
     worker.session = worker.n_attributes = 1;
     worker.attributes = &attributes;
@@ -142,19 +142,10 @@ static inline void tear_down(void)
     world_close();
 }
 
-static inline void open_cluster(uint32_t level)
+static inline void open_cluster(void)
 {
-    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-
     world_open();
     subject = "db";
     rng_seed(&rng, 1);
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
-    bootstrap.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
-    for (raise.level = 1; raise.level <= level; raise.level++)
-        APPLY(RAISE_LEVEL, raise_level, &raise);
     create_cluster("default");
 }

@@ -6,23 +6,12 @@
 #include "server/api/elbv2/tables_write.h"
 #include "tests/unit/apply_world.h"
 
-#define GROUP(name, id) "arn:aws:elasticloadbalancing:us-east-1:1:targetgroup/" name "/" id
-#define WEB_ARN         GROUP("web", "0000000000000001")
-#define API_ARN         GROUP("api", "0000000000000002")
+#define GROUP(name, id)                                                                            \
+    "arn:aws:elasticloadbalancing:us-east-1:000000000000:targetgroup/" name "/" id
+#define WEB_ARN GROUP("web", "0000000000000001")
+#define API_ARN GROUP("api", "0000000000000002")
 
 enum { WEB_SEQ = 1, API_SEQ = 2 };
-
-static inline void bootstrap(uint32_t level)
-{
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
-    State__Settings settings = STATE__SETTINGS__INIT;
-
-    settings.region = "us-east-1";
-    settings.account = "1";
-    settings.level = level;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
-}
 
 /* Store the group's load balancer and a listener that forwards to the group. */
 static inline void forward_to(const State__TargetGroup *group)
@@ -41,8 +30,9 @@ static inline void forward_to(const State__TargetGroup *group)
     balancer.spec = &balancer_spec;
     ck_assert_int_eq(table_put_load_balancer(w.txn, &balancer), 0);
     action.type = "forward";
-    tuple.target_group_arn = mem_format(
-        "arn:aws:elasticloadbalancing:us-east-1:1:targetgroup/%s/%s", group->spec->name, group->id);
+    tuple.target_group_arn =
+        mem_format("arn:aws:elasticloadbalancing:us-east-1:000000000000:targetgroup/%s/%s",
+                   group->spec->name, group->id);
     forward.target_groups = tuples;
     forward.n_target_groups = 1;
     action.forward_config = &forward;

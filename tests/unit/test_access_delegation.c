@@ -558,7 +558,7 @@ static void begin_session(const char *operation, const char *request, struct log
 
 TEST(session_tags_need_the_consent_of_the_role)
 {
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     create_target_role("'000000000000'", "'sts:AssumeRole'");
     eve_may(ALLOW_ALL);
     call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
@@ -575,7 +575,7 @@ TEST(a_session_that_would_not_fit_into_a_request_is_refused)
     for (int i = 0; i < 50; i++)
         buffer_append_format(&tags, "%s{'key':'%0128d','value':'%0256d'}", i ? "," : "", i, i);
     request = mem_format(ASSUME(",'tags':[%s]"), buffer_text(&tags));
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     create_target_role("'000000000000'", "'sts:*'");
     eve_may(ALLOW_ALL);
     refused_as(&eve, "sts:AssumeRole", request, "produce a token of more than");
@@ -586,7 +586,7 @@ TEST(a_session_token_makes_nothing_that_outlasts_it)
 {
     static struct login session;
 
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     create_target_role("'000000000000'", "'sts:AssumeRole'");
     eve_may(ALLOW_ALL);
     begin_session("sts:GetSessionToken", NULL, &session);
@@ -616,7 +616,7 @@ static const char *const spellings_of_eve[] = {
 
 TEST(a_new_user_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spellings_of_eve))
 {
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     create_target_role(spellings_of_eve[_i], "'sts:AssumeRole'");
     call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
     delete_eve();
@@ -627,7 +627,7 @@ TEST(a_new_user_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spel
 
 TEST(only_principals_are_rewritten_in_a_trust_policy)
 {
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     set_document("target",
                  "{'Effect':'Allow','Action':'sts:AssumeRole','Principal' : {'AWS' : ['" IAM_ARN
                  "user/eve','000000000000']},"
@@ -641,12 +641,14 @@ TEST(only_principals_are_rewritten_in_a_trust_policy)
     close_access();
 }
 
-TEST(trust_policies_stay_as_they_are_below_level_3)
+TEST(at_level_2_deleting_a_user_leaves_trust_policies_alone)
 {
-    open_access_at(LEVEL_STRICT_POLICIES - 1);
+    world_level = 2;
+    open_empty_access();
     create_target_role(spellings_of_eve[0], "'sts:AssumeRole'");
     delete_eve();
     create_eve();
+    world_upgrade();
     call_ok_as(&eve, "sts:AssumeRole", ASSUME(""));
     close_access();
 }
@@ -655,7 +657,7 @@ TEST(trust_follows_a_renamed_user)
 {
     static struct login renamed;
 
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     create_target_role(spellings_of_eve[0], "'sts:AssumeRole'");
     call_ok_as(&administrator, "iam:UpdateUser",
                "{'user_name':'eve','new_user_name':'eva','new_path':'/a/'}");
@@ -677,7 +679,7 @@ TEST(a_new_role_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spel
                                 "'role_arn':'" IAM_ARN "role/first','role_session_name':'eve'}";
     static struct login session;
 
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     eve_may(ALLOW_ALL);
     call_ok_as(&administrator, "iam:CreateRole", first);
     create_target_role(spellings_of_first[_i], "'sts:AssumeRole'");
@@ -692,7 +694,7 @@ TEST(a_new_role_with_the_name_of_a_deleted_one_is_not_trusted, .rows = ROWS(spel
 
 TEST(the_id_of_a_deleted_user_cannot_be_put_into_a_policy)
 {
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     set_document("target",
                  "{'Effect':'Allow','Action':'sts:AssumeRole','Principal':{'AWS':'AIDAGONE'}}");
     refused_as(&administrator, "iam:CreateRole",
@@ -744,9 +746,9 @@ static const char *const policy_operations[][2] = {
     {"sns:SetTopicAttributes", "$resource"},
 };
 
-TEST(a_new_policy_with_an_unsupported_key_is_refused, .rows = 2)
+TEST(a_new_policy_with_an_unsupported_key_is_refused)
 {
-    open_access_at(LEVEL_STRICT_POLICIES - (unsigned)_i);
+    open_empty_access();
     set_unsupported_documents();
     for (size_t i = 0; i < ROWS(policy_operations); i++) {
         scope(json_decref) json_t *members = policy_members(policy_operations[i][1]);
@@ -756,24 +758,6 @@ TEST(a_new_policy_with_an_unsupported_key_is_refused, .rows = 2)
         ck_assert_msg(strstr(error_text(answer), "\"ecs:gateway\" is not supported"), "%s: %s",
                       policy_operations[i][0], error_text(answer));
     }
-    close_access();
-}
-
-TEST(a_policy_that_older_managers_would_misread_is_refused_until_all_are_upgraded)
-{
-    open_access_at(LEVEL_STRICT_POLICIES - 1);
-    set_document(
-        "new",
-        "{'Effect':'Deny','Action':'*','Resource':'*','Condition':{'Bool':{'aws:NewKey':'true'}}}");
-    refused_as(&administrator, "iam:CreatePolicy", "{'policy_name':'p','policy_document':'$new'}",
-               "version 0.3");
-    refused_as(&administrator, "iam:AttachUserPolicy",
-               "{'user_name':'eve','policy_arn':'arn:aws:iam::aws:policy/AWSDenyAll'}",
-               "version 0.3");
-    refused_as(&administrator, "sqs:CreateQueue",
-               "{'queue_name':'q','attributes':{'KmsMasterKeyId':'alias/aws/sqs'}}", "version 0.3");
-    eve_may("{'Effect':'Allow','Action':'*','Resource':'*','Condition':{'StringEquals':{'kms:"
-            "ViaService':'s'}}}");
     close_access();
 }
 
@@ -815,7 +799,7 @@ TEST(an_unsupported_key_fails_closed)
         ALL_IF("Allow", "Null", "aws:SourceVpc") "," ALL_IF("Deny", "Bool", "aws:NewKey"),
     };
 
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     for (size_t i = 0; i < ROWS(statements); i++) {
         set_document("stored", statements[i]);
         store("iam:PutUserPolicy", "$stored");
@@ -832,7 +816,7 @@ TEST(a_stored_deny_with_an_unsupported_key_denies_in_its_service_and_is_reported
     scope(buffer_fini) struct buffer found = {0};
     struct txn *txn;
 
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     set_unsupported_documents();
     store("iam:PutUserPolicy", "$identity");
     store("iam:CreatePolicy", "$variable");

@@ -91,14 +91,9 @@ TEST(there_are_so_many_and_no_more)
 /* Anyone who has read a backup knows its keys. */
 TEST(a_new_authority_knows_none_of_them)
 {
-    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
     Command__ReplaceAuthority replace = COMMAND__REPLACE_AUTHORITY__INIT;
-    State__Settings settings = STATE__SETTINGS__INIT;
     uint8_t pem[] = "pem";
 
-    bootstrap.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
-    ck_assert_done();
     create("CAISAAAAAAAAAAAAAAAA", SECRET);
     create("CAISBBBBBBBBBBBBBBBB", SECRET);
     ck_assert_uint_eq(count(), 2);

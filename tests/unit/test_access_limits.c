@@ -14,7 +14,7 @@ static struct login session;
 
 static void set_up(void)
 {
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     eve_may(ALLOW_ALL);
     call_ok_as(&eve, "iam:CreateRole",
                "{" ROLE ",'assume_role_policy_document':'$trust','max_session_duration':7200,"
@@ -34,7 +34,7 @@ static void begin_session(const char *operation, const char *request)
 
 TEST(an_expired_session_is_refused)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     Sts__Session expired = STS__SESSION__INIT;
     struct session_credentials issued;
 

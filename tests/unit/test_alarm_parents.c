@@ -76,7 +76,8 @@ static void expect_top(const char *state)
  * path. */
 static void open_at(uint32_t level)
 {
-    queues_open_at(level);
+    world_level = level;
+    world_open();
     put_metric_alarm("leaf");
     put_metric_alarm("other");
     put_composite("middle", "ALARM(leaf) OR ALARM(leaf)", "{}");
@@ -84,18 +85,10 @@ static void open_at(uint32_t level)
     put_parents_of_other(OTHERS);
 }
 
-static void raise_to_3(void)
+TEST(a_change_of_state_reads_only_what_is_above_it, .rows = 2)
 {
-    Command__RaiseLevel body = COMMAND__RAISE_LEVEL__INIT;
-
-    body.level = 3;
-    APPLY(RAISE_LEVEL, raise_level, &body);
-}
-
-TEST(a_change_of_state_reads_only_what_is_above_it, .first_row = 2, .rows = 4)
-{
-    open_at((uint32_t)_i);
-    raise_to_3();
+    open_at(_i ? 2 : CURRENT_LEVEL);
+    world_upgrade();
     set_leaf("ALARM");
     ck_assert_uint_eq(rules_parsed, 2);
     expect_top("ALARM");
@@ -103,7 +96,7 @@ TEST(a_change_of_state_reads_only_what_is_above_it, .first_row = 2, .rows = 4)
     expect_top("OK");
 }
 
-TEST(beside_managers_of_level_2_there_is_no_index)
+TEST(at_level_2_there_is_no_index)
 {
     open_at(2);
     set_leaf("ALARM");
@@ -113,7 +106,7 @@ TEST(beside_managers_of_level_2_there_is_no_index)
 
 TEST(a_new_rule_replaces_the_entries_of_the_old_one)
 {
-    open_at(3);
+    open_at(CURRENT_LEVEL);
     put_composite("middle", "ALARM(a-top)", "creates a cycle");
     put_composite("a-top", "OK(other1)", "{}");
     ck_assert_uint_lt(rules_parsed, OTHERS);
@@ -121,12 +114,12 @@ TEST(a_new_rule_replaces_the_entries_of_the_old_one)
     ck_assert_uint_eq(rules_parsed, 1);
 }
 
-TEST(a_cycle_is_found_through_the_current_rules, .first_row = 2, .rows = 4)
+TEST(a_cycle_is_found_through_the_current_rules, .rows = 2)
 {
-    open_at((uint32_t)_i);
+    open_at(_i ? 2 : CURRENT_LEVEL);
     put_composite("other0", "OK(other) OR OK(a-top)", "{}");
     put_composite("other1", "OK(other2) OR OK(other0)", "{}");
-    raise_to_3();
+    world_upgrade();
     put_composite("other1", "OK(other1)", "creates a cycle");
     put_composite("middle", "OK(leaf) OR OK(other1)", "creates a cycle");
     put_composite("other0", "TRUE", "{}");
@@ -136,7 +129,7 @@ TEST(a_cycle_is_found_through_the_current_rules, .first_row = 2, .rows = 4)
 
 TEST(only_what_no_other_rule_names_can_be_deleted)
 {
-    open_at(3);
+    open_at(CURRENT_LEVEL);
     expect_call("cloudwatch.DeleteAlarms", "'AlarmNames':['other']", "depending on it");
     ck_assert_uint_lt(rules_parsed, OTHERS);
     expect_call("cloudwatch.DeleteAlarms", "'AlarmNames':['leaf','middle']", "depending on it");
@@ -147,13 +140,13 @@ TEST(only_what_no_other_rule_names_can_be_deleted)
 }
 
 /* AWS allows 150, but version 0.2.0 had no limit. */
-TEST(an_alarm_may_have_more_than_150_parents, .first_row = 2, .rows = 4)
+TEST(an_alarm_may_have_more_than_150_parents, .rows = 2)
 {
     enum { PARENTS = 152 };
 
-    open_at((uint32_t)_i);
+    open_at(_i ? 2 : CURRENT_LEVEL);
     put_parents_of_other(PARENTS - 1);
-    raise_to_3();
+    world_upgrade();
     put_composite("a-top", "ALARM(other)", "{}");
     expect_call("cloudwatch.SetAlarmState",
                 "'AlarmName':'other','StateReason':'r','StateValue':'ALARM'", "{}");
@@ -163,12 +156,12 @@ TEST(an_alarm_may_have_more_than_150_parents, .first_row = 2, .rows = 4)
 
 /* The top alarm would fire if it saw the leaf's change before that of the chain. The chain is
  * linked from its top down, so each link raises the heights of those above it. */
-TEST(a_long_cascade_runs_in_steps_and_no_rule_sees_half_of_it, .first_row = 2, .rows = 4)
+TEST(a_long_cascade_runs_in_steps_and_no_rule_sees_half_of_it, .rows = 2)
 {
     enum { CHAIN = 10, WIDE = 230 };
     char name[16], rule[32];
 
-    open_at((uint32_t)_i);
+    open_at(_i ? 2 : CURRENT_LEVEL);
     for (int i = 0; i < WIDE; i++) {
         snprintf(name, sizeof name, "c%d", i);
         put_composite(name, "ALARM(leaf)", "{}");
@@ -179,7 +172,7 @@ TEST(a_long_cascade_runs_in_steps_and_no_rule_sees_half_of_it, .first_row = 2, .
         snprintf(rule, sizeof rule, "ALARM(c%d)", i + 1);
         put_composite(name, rule, "{}");
     }
-    raise_to_3();
+    world_upgrade();
     while (keys_in(TABLE_PENDING_ALARM) > 0)
         advance(500);
     set_leaf("ALARM");
@@ -200,7 +193,7 @@ TEST(many_parents_are_queued_in_steps)
     enum { LOWER = 165, UPPER = 70 };
     char name[16];
 
-    open_at(3);
+    open_at(CURRENT_LEVEL);
     put_parents_of_other(LOWER);
     for (int i = 0; i < UPPER; i++) {
         snprintf(name, sizeof name, "upper%d", i);

@@ -102,10 +102,6 @@ TEST(tag_authorization_is_on)
     ck_assert_str_eq(text_at(json, "settings.0.value"), "on");
     json_decref(json);
     do_ok("PutAccountSetting", SETTING("tagResourceAuthorization", "off"));
-    ck_assert_ecs_refused("PutAccountSetting", SETTING("tagResourceAuthorization", "on"),
-                          "InvalidParameterException", "all managers have been upgraded");
-    for (uint32_t level = 1; level <= LEVEL_STRICT_POLICIES; level++)
-        world_raise_level(level);
     do_ok("PutAccountSetting", SETTING("tagResourceAuthorization", "on"));
 }
 

@@ -111,18 +111,6 @@ static void run_steps(const struct step *steps, int number)
 #define FAILS(status_, code) .status = (status_), .has = (code)
 #define STEPS(...)           run_steps((const struct step[STEPS_MAX]){__VA_ARGS__}, 0)
 
-static void set_up_old(void)
-{
-    world_open();
-    world_raise_level(2);
-}
-
-static void set_up(void)
-{
-    set_up_old();
-    world_raise_level(3);
-}
-
 /* ---- statuses, codes and members */
 
 #define PARAMETER(name) "{'Name':'" name "','Value':'v','Type':'String'}"
@@ -245,18 +233,14 @@ TEST(responses_are_as_in_aws, .rows = ROWS(scenarios))
     run_steps(scenarios[_i], 0);
 }
 
-/* Managers of 0.2.0 and newer ones must apply these commands identically. */
-TEST(below_level_3_commands_do_what_they_did, .in = "level_2")
+TEST(a_log_of_level_2_is_applied_as_it_was)
 {
+    world_reopen_at(2, world_open);
     STEPS(STEP(SSM("PutParameter"), PARAMETER("db")), STEP(SSM("PutParameter"), PARAMETER("/db")),
           STEP(SQS("CreateQueue"), "{'QueueName':'q.fifo','Attributes':{'FifoQueue':'true'}}",
                .save_after = "'QueueUrl':'"),
           STEP(SQS("SendMessageBatch"), FIFO_BATCH("'MessageGroupId':'g'"),
-               .has = "'SenderFault':true"),
-          STEP(ECS("RegisterTaskDefinition"),
-               "{'family':'f','containerDefinitions':[{'name':'a','image':'i','memory':8,"
-               "'ulimits':[]}]}",
-               .absent = "ulimits"));
+               .has = "'SenderFault':true"));
     STEPS(QUEUE_OF_TOPIC, STEP(SQS("ReceiveMessage"), "{'QueueUrl':'$'}", .has = "Timestamp",
                                .absent = "Signature"));
     STEPS(STEP(IAM, MAKE_ROLE TAG(1, "team", "old")),
@@ -265,7 +249,7 @@ TEST(below_level_3_commands_do_what_they_did, .in = "level_2")
           STEP(ELB, "Action=CreateTargetGroup&Name=g&Protocol=HTTP&Port=80&TargetType=ip",
                .save_after = "<TargetGroupArn>"),
           STEP(ELB, TARGET_IN("nowhere")));
-    world_raise_level(3);
+    world_upgrade();
     STEPS(STEP(SSM("GetParameter"), "{'Name':'db'}", .has = "'Name':'db'"),
           STEP(SSM("GetParameter"), "{'Name':'/db'}", .has = "'Name':'/db'"));
 }
@@ -514,5 +498,4 @@ TEST(a_request_for_another_region_works_and_the_mismatch_is_named)
                                            "signed=\"eu-west-1\" region=us-east-1\n");
 }
 
-SUITE(.set_up = set_up, .tear_down = world_close);
-CASE("level_2", .set_up = set_up_old, .tear_down = world_close);
+SUITE(.set_up = world_open, .tear_down = world_close);

@@ -174,7 +174,7 @@ static void downgrade_worker(int number)
     register_worker(number);
 }
 
-static void set_up_first_level(void)
+static void open_with_definition(void)
 {
     cluster_capability = SECURITY_GROUPS_ATTRIBUTE;
     cluster_balancers = "192.0.2.1-192.0.2.9+192.0.2.100";
@@ -187,8 +187,7 @@ static void set_up_first_level(void)
 
 static void set_up(void)
 {
-    set_up_first_level();
-    world_raise_level(2);
+    open_with_definition();
     vpc = element(ec2(200, "CreateVpc&CidrBlock=10.0.0.0/16"), "vpcId");
     subnet_a = make_subnet("10.0.1.0/24", "us-east-1a");
     subnet_b = make_subnet("10.0.2.0/24", "us-east-1b");
@@ -367,11 +366,17 @@ TEST(a_service_gets_one_event_per_deployment_that_processes_are_not_filtered)
     ck_assert_uint_eq(events_with("it is a plain process"), 2);
 }
 
-/* This cluster was upgraded, so its default group allows all traffic until it is changed. */
+static void open_default_group(void)
+{
+    ec2(200, "AuthorizeSecurityGroupIngress&GroupId=" DEFAULT_GROUP_ID
+             "&IpProtocol=-1&CidrIp=0.0.0.0/0");
+}
+
 TEST(a_worker_that_cannot_filter_is_named_only_if_the_groups_would)
 {
     char ids[WORLD_WORKERS][33];
 
+    open_default_group();
     downgrade_worker(1);
     downgrade_worker(2);
     create_service(network("'subnet-us-east-1a','subnet-us-east-1b'", "", ""));
@@ -391,6 +396,7 @@ TEST(a_worker_that_cannot_filter_is_named_if_an_acl_would)
                 "networkAclId");
     char ids[WORLD_WORKERS][33];
 
+    open_default_group();
     downgrade_worker(1);
     create_service(network("'subnet-us-east-1a'", "", ""));
     place_service(1, 1, ids);
@@ -421,6 +427,7 @@ TEST(the_start_of_a_task_reads_its_own_groups_alone)
 {
     char ids[WORLD_WORKERS][33];
 
+    open_default_group();
     downgrade_worker(1);
     create_service(network("'subnet-us-east-1a'", "", ""));
     place_service(1, 1, ids);
@@ -621,7 +628,6 @@ TEST(ipv6_addresses_of_listeners_are_guarded_as_soon_as_they_are_served)
     const char *front = make_front(TEXT("'%s'", group));
     scope(map_free) Network__Map *map = NULL;
 
-    world_raise_level(3);
     free(make_listener(front, 80, make_targets()));
     map = map_since(NULL);
     cluster_capability = BALANCER_IPV6_ATTRIBUTE;
@@ -657,7 +663,6 @@ TEST(a_listener_is_guarded_for_each_protocol_that_it_accepts)
 
     ck_assert_uint_eq(node->n_listeners, 2);
     ck_assert(node->listeners[0]->udp && node->listeners[1]->udp);
-    world_raise_level(3);
     balancing_do("ModifyListener", "{'ListenerArn':'%s','Protocol':'TCP_UDP'}", listener);
     ck_assert(layout_is_resent(&map));
     node = map->layout->nodes[0];
@@ -831,13 +836,19 @@ TEST(network_interfaces_are_filtered_and_paged)
 
 /* ---- resources from before level 2 */
 
+static void set_up_first_level(void)
+{
+    world_level = 1;
+    open_with_definition();
+}
+
 TEST(an_open_or_reopened_default_group_causes_no_filter_warning, .in = "first level")
 {
     static const char all_in[] =
         "SecurityGroupIngress&GroupId=" DEFAULT_GROUP_ID "&IpProtocol=-1&CidrIp=0.0.0.0/0";
     char ids[WORLD_WORKERS][33];
 
-    world_raise_level(2);
+    world_upgrade();
     downgrade_worker(1);
     downgrade_worker(2);
     create_service(network("'subnet-us-east-1a','subnet-us-east-1b'", "", ""));
@@ -857,7 +868,7 @@ TEST(a_task_of_the_first_level_is_in_the_defaults_once_the_level_has_risen, .in 
 
     report_address(task, 1, "10.64.0.2");
     do_ok("PutAttributes", groups_attribute(1, "anything"));
-    world_raise_level(2);
+    world_upgrade();
     report_host(1);
     answer = ec2(200, "DescribeNetworkInterfaces");
     ck_assert_str_eq(element(answer, "subnetId"), autofree(subnet_id_of_zone("us-east-1a")));

@@ -1,6 +1,6 @@
 /* Tests creating, describing, changing and deleting ELBv2 load balancers. */
 #include "proto/codec/message.h"
-#include "proto/level/level.h"
+#include "proto/level/version.h"
 #include "server/api/elbv2/tables.h"
 #include "server/model/balancing/node_addresses.h"
 #include "server/model/task/task_network.h"
@@ -154,7 +154,7 @@ static void register_node(void)
     body.name = (char *)"node";
     body.zone = (char *)"us-east-1b";
     body.address = (char *)"127.0.0.1";
-    body.version = (char *)"0.1.0";
+    body.version = (char *)version_text;
     body.cpu = WORKER_CPU;
     body.memory = WORKER_MEMORY;
     body.attributes = attributes;
@@ -204,36 +204,6 @@ TEST(a_dualstack_load_balancer_reports_that_no_node_has_an_ipv6_address)
         "{'LoadBalancerArn':'%s','Subnets':['subnet-us-east-1a'],'IpAddressType':'ipv4'}", arn);
     ck_assert_text(json, "IpAddressType", "ipv4");
     json_decref(json);
-}
-
-static const struct {
-    const ProtobufCMessageDescriptor *type;
-    const char *member, *older, *newer;
-} newer_values[] = {
-    {&elbv2__create_load_balancer_request__descriptor, "ip_address_type", "ipv4", "dualstack"},
-    {&elbv2__set_ip_address_type_request__descriptor, "ip_address_type", "ipv4", "dualstack"},
-    {&elbv2__set_subnets_request__descriptor, "ip_address_type", "ipv4", "dualstack"},
-    {&elbv2__create_target_group_request__descriptor, "protocol", "TCP", "UDP"},
-    {&elbv2__create_target_group_request__descriptor, "protocol", "TCP", "TCP_UDP"},
-    {&elbv2__create_listener_request__descriptor, "protocol", "TCP", "UDP"},
-    {&elbv2__create_listener_request__descriptor, "protocol", "TCP", "TCP_UDP"},
-    {&elbv2__modify_listener_request__descriptor, "protocol", "TCP", "UDP"},
-    {&elbv2__modify_listener_request__descriptor, "protocol", "TCP", "TCP_UDP"},
-};
-
-/* Managers of 0.2.0 would store such a value but not act on it. */
-TEST(values_that_older_managers_refuse_wait_for_level_3, .rows = ROWS(newer_values))
-{
-    const ProtobufCMessageDescriptor *type = newer_values[_i].type;
-    scope(message_free) ProtobufCMessage *request = message_new(type);
-    const ProtobufCFieldDescriptor *field =
-        protobuf_c_message_descriptor_get_field_by_name(type, newer_values[_i].member);
-    char **value = &message_member(request, char *, field->offset);
-
-    message_set_text(value, mem_string(newer_values[_i].older));
-    ck_assert_uint_eq(level_needed(&levels_known, request, NULL), 2);
-    message_set_text(value, mem_string(newer_values[_i].newer));
-    ck_assert_uint_eq(level_needed(&levels_known, request, NULL), 3);
 }
 
 TEST(access_logs_need_a_bucket_and_an_application_load_balancer)

@@ -60,9 +60,10 @@ static size_t count_run_in(const char *cluster)
 /* The workers belong to the cluster "default"; only the Fargate ones serve other clusters. */
 TEST(fargate_serves_every_cluster_from_level_2_on)
 {
+    world_reopen_at(1, set_up);
     do_ok("CreateCluster", "{\"clusterName\":\"mine\"}");
     ck_assert_uint_eq(count_run_in("mine"), 0);
-    world_raise_level(2);
+    world_upgrade();
     ck_assert_uint_eq(count_run_in("mine"), 2);
 }
 
@@ -72,8 +73,6 @@ TEST(an_event_warns_of_a_volume_that_fargate_does_not_track)
     json_auto_t *json = NULL;
     scope(text_free) char *events = NULL;
 
-    world_raise_level(2);
-    world_raise_level(3);
     do_ok("CreateCluster", "{\"clusterName\":\"mine\"}");
     do_ok("RegisterTaskDefinition",
           "{\"family\":\"db\",\"cpu\":\"256\",\"memory\":\"512\",\"requiresCompatibilities\":["
@@ -95,8 +94,6 @@ TEST(a_fargate_provider_is_in_use_until_its_task_is_stopped)
         "\"defaultCapacityProviderStrategy\":[]}";
     json_auto_t *json = NULL;
 
-    world_raise_level(2);
-    world_raise_level(3);
     json = ecs_ok("RunTask", "{\"taskDefinition\":\"small\",\"count\":3," STRATEGY(
                                  ITEM("FARGATE_SPOT", ",\"weight\":1")) "}");
     ck_assert_ecs_refused("PutClusterCapacityProviders", removal, "ResourceInUseException",

@@ -64,7 +64,8 @@ TEST(an_update_changes_what_it_names_and_nothing_else)
                                       "\"CONFIGURATIONS\"]}");
     ck_assert_str_eq(text_at(json, "clusters.0.settings.0.value"), "enhanced");
     ck_assert_str_eq(text_at(json, "clusters.0.tags.0.value"), "v");
-    ck_assert_str_eq(text_at(json, "clusters.0.serviceConnectDefaults.namespace"), "n");
+    ck_assert_ptr_nonnull(
+        strstr(text_at(json, "clusters.0.serviceConnectDefaults.namespace"), ":namespace/ns-"));
     ck_assert_str_eq(text_at(json, "clusters.0.configuration.executeCommandConfiguration.logging"),
                      "DEFAULT");
     json_decref(json);
@@ -189,7 +190,7 @@ TEST(workers_are_listed_and_shown_with_what_they_have_left, .in = "three workers
     ck_assert_str_eq(text_at(json, "containerInstances.0.ec2InstanceId"), "w1");
     ck_assert_str_eq(text_at(json, "containerInstances.0.status"), "ACTIVE");
     ck_assert(json_is_true(at(json, "containerInstances.0.agentConnected")));
-    ck_assert_str_eq(text_at(json, "containerInstances.0.versionInfo.agentVersion"), "0.1.0");
+    ck_assert_str_eq(text_at(json, "containerInstances.0.versionInfo.agentVersion"), version_text);
     ck_assert_int_eq(number_at(json, "containerInstances.0.pendingTasksCount"), 1);
     ck_assert_str_eq(text_at(json, "containerInstances.0.registeredResources.0.name"), "CPU");
     ck_assert_int_eq(number_at(json, "containerInstances.0.registeredResources.0.integerValue"),

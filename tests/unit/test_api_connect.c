@@ -2,7 +2,6 @@
  * proxies. */
 #include <ldns/ldns.h>
 
-#include "proto/level/level.h"
 #include "server/manager/dispatch/connect_orders.h"
 #include "server/manager/features/dns/dns_answer.h"
 #include "server/manager/features/metrics/measure.h"
@@ -103,7 +102,6 @@ static uint64_t first_endpoint(void)
 static void set_up(void)
 {
     open_cluster();
-    world_raise_level(2);
     call("UpdateCluster", "{'cluster':'default','serviceConnectDefaults':{'namespace':'shop'}}");
     call("RegisterTaskDefinition",
          "{'family':'app','containerDefinitions':[{'name':'app','image':'i','memory':4,"
@@ -258,8 +256,6 @@ static const struct {
      "ingressPortOverride"},
     {"'services':[{'portName':'raw','tls':{'kmsKey':'k'}}]", UNSUPPORTED, "tls"},
     {"'logConfiguration':{'logDriver':'awsfirelens'}", UNSUPPORTED, "logDriver"},
-    {"'services':[{'portName':'raw'}]},'deploymentConfiguration':{'strategy':'LINEAR'", UNSUPPORTED,
-     "other than ROLLING"},
 };
 
 TEST(unsupported_service_connect_settings_are_refused, .rows = ROWS(refusals))
@@ -276,16 +272,6 @@ TEST(a_new_definition_has_to_have_the_named_ports)
     create("web", WEB);
     ck_assert_ecs_refused("UpdateService", "{\"service\":\"web\",\"taskDefinition\":\"web\"}",
                           PARAMETER, "portName(web) does not refer");
-}
-
-TEST(managers_of_0_1_0_get_it_only_switched_off)
-{
-    Ecs__ServiceConnectConfiguration config = ECS__SERVICE_CONNECT_CONFIGURATION__INIT;
-
-    config.has_enabled = true;
-    ck_assert_uint_eq(level_needed(&levels_known, &config.base, NULL), 0);
-    config.enabled = true;
-    ck_assert_uint_eq(level_needed(&levels_known, &config.base, NULL), 2);
 }
 
 /* ---- proxy configuration */

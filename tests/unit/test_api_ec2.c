@@ -15,7 +15,6 @@
 static void set_up(void)
 {
     world_open();
-    world_raise_level(2);
     for (int i = 1; i <= WORLD_WORKERS; i++)
         register_worker(i);
 }
@@ -158,8 +157,9 @@ static int read_subnet(const char *name, struct vpc_subnet *out)
     return vpc_subnet_read(txn, with_ids(name), out);
 }
 
-#define ALL_IN  "in -1:-1--1 0.0.0.0/0; "
-#define ALL_OUT "out -1:-1--1 0.0.0.0/0; "
+#define ALL_IN     "in -1:-1--1 0.0.0.0/0; "
+#define MEMBERS_IN "in -1:-1--1 " DEFAULT_GROUP_ID "; "
+#define ALL_OUT    "out -1:-1--1 0.0.0.0/0; "
 
 /* ---- the default VPC */
 
@@ -234,12 +234,12 @@ TEST(pages_follow_each_other)
     free(next);
 }
 
-TEST(an_upgraded_default_group_lets_all_in)
+TEST(the_default_group_lets_only_its_members_in)
 {
     ck_assert_response(200,
                        "DescribeSecurityGroups&Filter.1.Name=group-name&Filter.1.Value.1=default",
-                       "<ipPermissions><item><ipProtocol>-1</ipProtocol><ipRanges><item><cidrIp>"
-                       "0.0.0.0/0</cidrIp>");
+                       "<ipPermissions><item><ipProtocol>-1</ipProtocol>");
+    expect_layout(DEFAULT_GROUP_ID, MEMBERS_IN ALL_OUT);
     ck_assert_response(400, "DescribeSecurityGroups&GroupId.1=sg-1", "InvalidGroup.NotFound");
     ck_assert_uint_eq(count_of("DescribeSecurityGroups&GroupName.1=other", "<groupId>"), 0);
 }
@@ -258,7 +258,7 @@ TEST(the_default_vpc_stays_what_it_was_when_it_gets_records)
         free(before[i]);
     }
     expect_layout("", "0.0.0.0/0 nat internet; ");
-    expect_layout(DEFAULT_GROUP_ID, ALL_IN ALL_OUT);
+    expect_layout(DEFAULT_GROUP_ID, MEMBERS_IN ALL_OUT);
     expect_refused("DeleteVpc&VpcId=" VPC_ID, "OperationNotPermitted");
     expect_refused("DeleteSecurityGroup&GroupName=default", "CannotDelete");
     save_id("subnet", "<subnetId>", "DescribeSubnets");
@@ -267,7 +267,8 @@ TEST(the_default_vpc_stays_what_it_was_when_it_gets_records)
 
 TEST(the_default_vpc_can_be_changed)
 {
-    expect_ok("RevokeSecurityGroupIngress&GroupName=default&IpProtocol=-1&CidrIp=0.0.0.0/0");
+    expect_ok("RevokeSecurityGroupIngress&GroupName=default&IpPermissions.1.IpProtocol=-1&"
+              "IpPermissions.1.Groups.1.GroupId=" DEFAULT_GROUP_ID);
     expect_layout(DEFAULT_GROUP_ID, ALL_OUT);
     save_id("table", "<routeTableId>", "DescribeRouteTables");
     save_id("acl", "<networkAclId>", "DescribeNetworkAcls");
@@ -482,7 +483,6 @@ TEST(an_address_stays_with_its_nat_gateway)
     expect_refused("DisassociateAddress&AssociationId=$link", "OperationNotPermitted");
     expect_refused("DeleteSubnet&SubnetId=$subnet", "DependencyViolation");
     expect_ok("DeleteNatGateway&NatGatewayId=$nat");
-    expect_refused("DescribeNatGateways&NatGatewayId.1=$nat", "NotFound"); /* Below level 3. */
     expect_refused("DisassociateAddress&AssociationId=$link", "InvalidAssociationID.NotFound");
     expect_refused("ReleaseAddress&AllocationId=$eip&NetworkBorderGroup=x",
                    "InvalidAddress.NotFound");
@@ -493,7 +493,6 @@ TEST(an_address_stays_with_its_nat_gateway)
 TEST(a_deleted_nat_gateway_is_described_by_id_and_holds_nothing)
 {
     world.time_ms = (uint64_t)time(NULL) * 1000; /* Reads use the real clock. */
-    world_raise_level(3);
     make_vpc();
     make_nat_gateway();
     expect_ok("DeleteNatGateway&NatGatewayId=$nat");

@@ -13,12 +13,6 @@
     "\"image\":\"nginx\"}" more "}"
 #define FIRST "service.activeConfigurations.0."
 
-static void set_up(void)
-{
-    open_cluster();
-    world_raise_level(2);
-}
-
 static json_t *describe(const char *name)
 {
     return ecs_ok("DescribeExpressGatewayService",
@@ -218,7 +212,6 @@ TEST(a_step_that_is_lost_is_made_again, .in = "other worlds")
 
     world_open_with(submit_lossy);
     world_bootstrap();
-    world_raise_level(2);
     json = ecs_ok("CreateExpressGatewayService", CREATE("hello", ""));
     ck_assert_int_eq(number_at(json, FIRST "scalingTarget.autoScalingTargetValue"), 60);
     json_decref(json);
@@ -227,7 +220,6 @@ TEST(a_step_that_is_lost_is_made_again, .in = "other worlds")
 TEST(the_cluster_default_and_a_name_are_made_too, .in = "other worlds")
 {
     world_open();
-    world_raise_level(2);
     json_t *json =
         ecs_ok("CreateExpressGatewayService",
                "{\"infrastructureRoleArn\":\"i\",\"primaryContainer\":{\"image\":\"x\"}}");
@@ -264,7 +256,7 @@ TEST(a_definition_of_ones_own_is_used)
 static void set_up_nodes(const char *addresses)
 {
     cluster_balancers = addresses;
-    set_up();
+    open_cluster();
     cluster_balancers = NULL;
 }
 
@@ -504,5 +496,5 @@ TEST(one_without_addresses_gets_none_by_an_update)
                           "InvalidParameterException", "networkMode awsvpc");
 }
 
-SUITE(.set_up = set_up, .tear_down = world_close);
+SUITE(.set_up = open_cluster, .tear_down = world_close);
 CASE("other worlds", .tear_down = world_close);

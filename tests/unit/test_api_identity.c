@@ -365,9 +365,10 @@ TEST(each_change_is_counted_from_the_second_level_on)
     };
     uint64_t before;
 
+    world_reopen_at(1, world_open);
     run_step(&(struct step){"CreateUser", "{'UserName':'old'}", NULL, NULL, NULL});
     ck_assert_uint_eq(change_count(), 0);
-    world_raise_level(2);
+    world_upgrade();
     for (size_t i = 0; i < sizeof counted / sizeof *counted; i++) {
         before = change_count();
         run_step(&counted[i]);

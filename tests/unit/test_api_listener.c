@@ -421,7 +421,7 @@ TEST(rules_are_in_the_order_of_their_priority)
 static Balancer__Configuration *read_configuration(void)
 {
     Ecs__Attribute attribute = ECS__ATTRIBUTE__INIT, *attributes[] = {&attribute};
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     State__Worker node = STATE__WORKER__INIT;
     scope(txn_abort) struct txn *txn = NULL;
     Balancer__Configuration *out = NULL;

@@ -27,7 +27,6 @@ static void add_group(void)
 static void set_up(void)
 {
     open_cluster();
-    world_raise_level(2);
     add_group();
 }
 

@@ -71,7 +71,6 @@ TEST(parameter_history_is_returned_in_pages)
     json_t *answer;
     char *body;
 
-    world_raise_level(2);
     put("p", "String", "one");
     put_again("two");
     put_again("three");
@@ -97,6 +96,7 @@ TEST(before_level_2_the_newest_is_kept)
 {
     json_t *answer;
 
+    world_reopen_at(1, world_open);
     put("p", "String", "one");
     put_again("two");
     answer = ssm_ok("GetParameterHistory", "{\"Name\":\"p\"}");
@@ -110,7 +110,6 @@ TEST(parameter_history_is_limited_by_versions_and_bytes)
     char *large = mem_zeroed(1, LIMIT_PARAMETER_BYTES + 1);
     json_t *answer;
 
-    world_raise_level(2);
     put("p", "String", "1");
     for (unsigned i = 0; i < LIMIT_PARAMETER_VERSIONS; i++)
         put_again("x");

@@ -1,6 +1,5 @@
 /* Test how managers store and show the public and IPv6 addresses that workers report. */
 #include "proto/codec/message.h"
-#include "proto/level/level.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
@@ -74,21 +73,6 @@ TEST(an_overlong_reported_address_is_truncated)
     ck_assert_uint_eq(strlen(text_at(json, "tasks.0.containers.0.networkInterfaces.0.ipv6Address")),
                       64);
     json_decref(json);
-}
-
-TEST(level_1_trims_the_public_and_ipv6_addresses_from_an_interface)
-{
-    State__NetworkInterface *interface =
-        (State__NetworkInterface *)message_new(&state__network_interface__descriptor);
-
-    interface->address = mem_string("10.81.3.2");
-    interface->public_address = mem_string("192.0.2.100");
-    interface->ipv6_address = mem_string("fd0c:a15::a51:302");
-    ck_assert_uint_eq(level_needed(&levels_known, &interface->base, NULL), 2);
-    level_trim(&levels_known, 1, &interface->base);
-    ck_assert_uint_le(level_needed(&levels_known, &interface->base, NULL), 1);
-    ck_assert_str_eq(interface->address, "10.81.3.2");
-    message_free(&interface->base);
 }
 
 SUITE(.set_up = set_up, .tear_down = world_close);

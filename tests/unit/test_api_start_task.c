@@ -45,19 +45,19 @@ TEST(a_task_is_started_on_each_instance_named)
     json_decref(json);
 }
 
-/* Managers of 0.3.0 apply the same log at level 3, and take such a name for a file. */
-TEST(a_secret_without_a_path_needs_no_worker_for_files, .first_row = 3, .rows = 5)
+/* Level 3 takes such a name for a file. */
+TEST(a_secret_without_a_path_needs_no_worker_for_files, .rows = 2)
 {
     json_t *json;
 
-    world_raise_level((uint32_t)_i);
+    world_reopen_at(_i ? 3 : CURRENT_LEVEL, set_up);
     json_decref(
         ecs_ok("RegisterTaskDefinition",
                "{\"family\":\"f\",\"containerDefinitions\":[{\"name\":\"app\",\"image\":\"i\","
                "\"memory\":64,\"secrets\":[{\"name\":\"file:key\",\"valueFrom\":\"s\"}]}]}"));
     json =
         ecs_ok("StartTask", "{\"taskDefinition\":\"f\",\"containerInstances\":[\"" WORKERS "1\"]}");
-    ck_assert_uint_eq(count_at(json, "tasks"), _i == 4);
+    ck_assert_uint_eq(count_at(json, "tasks"), _i == 0);
     json_decref(json);
 }
 

@@ -90,14 +90,14 @@ TEST(a_capacity_provider_s_tags_can_be_changed_from_level_3)
     static const char tag[] = POOL ",\"tags\":[{\"key\":\"a\",\"value\":\"1\"}]}";
     json_t *json;
 
-    world_raise_level(2);
+    world_reopen_at(2, open_cluster);
     do_ok("CreateCapacityProvider",
           "{\"name\":\"pool\",\"autoScalingGroupProvider\":{\"autoScalingGroupArn\":\"pool\"},"
           "\"tags\":[{\"key\":\"k\",\"value\":\"v\"}]}");
     ck_assert_uint_eq(tag_count(ARN "capacity-provider/pool"), 1);
     ck_assert_ecs_refused("TagResource", tag, "InvalidParameterException",
                           "Tagging a capacity provider requires cluster level 3.");
-    world_raise_level(3);
+    world_upgrade();
     do_ok("TagResource", tag);
     do_ok("UntagResource", POOL ",\"tagKeys\":[\"k\"]}");
     json = ecs_ok("DescribeCapacityProviders",

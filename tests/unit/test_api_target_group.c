@@ -236,7 +236,6 @@ TEST(tasks_of_a_service_are_targets)
     char ids[WORLD_WORKERS][33], arn[100];
     json_t *json;
 
-    world_raise_level(2);
     register_web();
     free(make_listener(balancer, 80, group));
     json_decref(ecs_ok("CreateService",

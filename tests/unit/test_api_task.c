@@ -213,7 +213,7 @@ TEST(a_command_needs_a_task)
 
 TEST(a_command_s_ticket_expires_and_belongs_to_one_cluster)
 {
-    State__Settings ours = STATE__SETTINGS__INIT, other = STATE__SETTINGS__INIT;
+    State__Settings ours = current_settings(), other = current_settings();
     Ask__Ticket ticket = ASK__TICKET__INIT;
     scope(text_free) char *text = NULL;
     Sts__Session *login;

@@ -67,8 +67,6 @@ TEST(its_tags_can_be_changed)
         mem_format("\"resourceArn\":\"" ARN "task-set/default/web/%s\"", id);
     json_t *json;
 
-    world_raise_level(2);
-    world_raise_level(3);
     json_decref(ecs_ok("TagResource", "{%s,\"tags\":[{\"key\":\"a\",\"value\":\"1\"}]}", resource));
     json_decref(ecs_ok("UntagResource", "{%s,\"tagKeys\":[\"k\"]}", resource));
     json = ecs_ok("ListTagsForResource", "{%s}", resource);

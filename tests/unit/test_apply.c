@@ -64,13 +64,11 @@ TEST(a_command_beyond_the_limit_is_refused)
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_SERVER, "The command is too large.");
 }
 
-TEST(settings_are_stored_once)
+TEST(settings_are_stored_once, .in = "empty")
 {
-    State__Settings settings = STATE__SETTINGS__INIT, *stored;
+    State__Settings settings = current_settings(), *stored;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
 
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
     body.settings = &settings;
     APPLY(BOOTSTRAP, bootstrap, &body);
     ck_assert_done();
@@ -82,9 +80,9 @@ TEST(settings_are_stored_once)
     state__settings__free_unpacked(stored, NULL);
 }
 
-TEST(the_level_rises_and_never_falls)
+TEST(the_level_rises_and_never_falls, .in = "empty")
 {
-    State__Settings settings = STATE__SETTINGS__INIT, *stored;
+    State__Settings settings = current_settings(), *stored;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
     Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
 
@@ -92,7 +90,6 @@ TEST(the_level_rises_and_never_falls)
     APPLY(RAISE_LEVEL, raise_level, &raise);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "The level cannot be raised before the cluster is bootstrapped.");
-    settings.region = "us-east-1";
     settings.level = 2;
     body.settings = &settings;
     APPLY(BOOTSTRAP, bootstrap, &body);
@@ -115,9 +112,9 @@ static void put_bytes(ProtobufCBinaryData *out, const char *text)
     out->len = strlen(text);
 }
 
-TEST(replacing_the_authority_changes_no_other_setting)
+TEST(replacing_the_authority_changes_no_other_setting, .in = "empty")
 {
-    State__Settings settings = STATE__SETTINGS__INIT, *stored;
+    State__Settings settings = current_settings(), *stored;
     Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
     Command__ReplaceAuthority replace = COMMAND__REPLACE_AUTHORITY__INIT;
 
@@ -126,8 +123,6 @@ TEST(replacing_the_authority_changes_no_other_setting)
     APPLY(REPLACE_AUTHORITY, replace_authority, &replace);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "Replacing the authority requires an existing one, a certificate and a key.");
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
     put_bytes(&settings.ca_certificate, "old");
     put_bytes(&settings.ca_key, "old key");
     body.settings = &settings;
@@ -314,10 +309,8 @@ TEST(the_same_commands_give_the_same_hash_and_others_do_not)
     create_cluster("blue");
     register_definition("web", 1, 1, 0);
     once = world_hash();
-    txn_abort(w.txn);
-    ck_assert_int_eq(env_write(w.env, &w.txn), 0);
+    world_reopen_at(CURRENT_LEVEL);
     ck_assert_uint_ne(world_hash(), once);
-    w.index = 0;
     create_cluster("blue");
     register_definition("web", 1, 1, 0);
     again = world_hash();
@@ -349,3 +342,4 @@ TEST(a_tag_without_a_key_is_in_nobodys_way)
 }
 
 SUITE(.set_up = world_open, .tear_down = world_close);
+CASE("empty", .set_up = world_open_empty, .tear_down = world_close);

@@ -97,16 +97,9 @@ TEST(failures_far_apart_and_tasks_that_ran_are_not)
 /* An image that is pushed after its service was created would otherwise empty whole zones. */
 TEST(a_lab_like_aws_avoids_no_worker)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap first = COMMAND__BOOTSTRAP__INIT;
     uint64_t worker;
 
-    settings.region = "us-east-1";
-    settings.account = "1";
-    settings.level = 4;
-    settings.aws_speed = 1;
-    first.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &first);
+    world_reopen_like_aws();
     worker = register_worker(1, "", 4096, 4096, 1);
     create_web_service();
     for (int i = 0; i < 3; i++)

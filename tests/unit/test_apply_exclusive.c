@@ -1,6 +1,7 @@
 /* Tests for what apply guarantees to services with the tag cais:exclusive. */
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
+#include "proto/level/version.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/cases.h"
 
@@ -16,7 +17,7 @@ static void set_up(void)
 
     world_open();
     body.id = id_of(100);
-    body.version = "0.3.0";
+    body.version = (char *)version_text;
     body.cpu = body.memory = 4096;
     body.session = 1;
     APPLY(REGISTER_WORKER, register_worker, &body);

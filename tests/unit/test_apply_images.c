@@ -3,18 +3,13 @@
 
 static uint64_t service, worker;
 
-static void create_web_service(uint32_t level, const char *image, bool disabled)
+static void create_web_service(const char *image, bool disabled)
 {
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
     Ecs__ContainerDefinition *containers[] = {&container};
     Ecs__RegisterTaskDefinitionRequest request = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
     Command__RegisterTaskDefinition body = COMMAND__REGISTER_TASK_DEFINITION__INIT;
-    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
-    State__Settings settings = STATE__SETTINGS__INIT;
 
-    settings.level = level;
-    bootstrap.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
     container.name = "main";
     container.image = (char *)image;
     container.has_version_consistency = disabled;
@@ -83,7 +78,7 @@ static bool is_leaving(unsigned task)
 
 TEST(the_first_task_settles_it_for_all)
 {
-    create_web_service(2, "web:latest", false);
+    create_web_service("web:latest", false);
     place_tasks(service, 1, 10, 3, worker);
     report_digest(10, STATE__TASK_STATE__TASK_PENDING, "");
     check_pinned(1, "");
@@ -102,7 +97,7 @@ TEST(the_first_task_settles_it_for_all)
 
 TEST(a_worker_that_does_not_know_better_is_left_alone)
 {
-    create_web_service(2, "web:latest", false);
+    create_web_service("web:latest", false);
     place_tasks(service, 1, 10, 1, worker);
     report_digest(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
     w.now_ms++;
@@ -113,7 +108,7 @@ TEST(a_worker_that_does_not_know_better_is_left_alone)
 
 TEST(a_new_deployment_resolves_the_image_tag_again)
 {
-    create_web_service(2, "web:latest", false);
+    create_web_service("web:latest", false);
     place_tasks(service, 1, 10, 1, worker);
     report_digest(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
     update_service("web", -1, NULL, true);
@@ -126,17 +121,17 @@ TEST(a_new_deployment_resolves_the_image_tag_again)
 
 TEST(tasks_without_version_consistency_may_run_different_digests)
 {
-    create_web_service(2, "web:latest", true);
+    create_web_service("web:latest", true);
     place_tasks(service, 1, 10, 2, worker);
     report_digest(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
     report_digest(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");
     ck_assert(!is_leaving(11));
 }
 
-/* Managers of the previous version must compute the same state from the same log. */
 TEST(below_level_2_nothing_is_settled)
 {
-    create_web_service(1, "web:latest", false);
+    world_reopen_at(1);
+    create_web_service("web:latest", false);
     place_tasks(service, 1, 10, 2, worker);
     report_digest(10, STATE__TASK_STATE__TASK_RUNNING, "sha256:one");
     report_digest(11, STATE__TASK_STATE__TASK_RUNNING, "sha256:two");

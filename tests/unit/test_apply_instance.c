@@ -107,7 +107,8 @@ TEST(the_operator_names_a_worker_and_a_deadline)
     ck_assert_worker(seq, DRAINING, w.now_ms, 0);
     drain_by_name("x", 0);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "there is no worker \"x\"");
-    register_worker(2, "", 4096, 4096, 1);
+    lose_worker(seq);
+    lose_worker(register_worker(2, "", 4096, 4096, 1));
     drain_by_name("w", 0);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                       "2 workers are named \"w\": specify one by its id");
@@ -116,15 +117,8 @@ TEST(the_operator_names_a_worker_and_a_deadline)
 /* In the second row the old record is not lost yet, but has the new one's address. */
 TEST(a_name_that_two_have_means_the_connected_one, .rows = 2)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
     uint64_t seq;
 
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
-    settings.level = 3;
-    bootstrap.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
     seq = register_worker(1, "", 4096, 4096, 1);
     if (_i == 0)
         lose_worker(seq);

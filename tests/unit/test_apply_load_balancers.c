@@ -5,7 +5,6 @@
 
 static void create_fixtures(void)
 {
-    bootstrap(2);
     create_cluster("default");
     add_group(WEB_SEQ, "web", NULL, NULL, 1);
     add_group(API_SEQ, "api", "ip", NULL, 1);

@@ -1,18 +1,10 @@
-/* Test that, from level 2 on, an update is validated together with the service's current
- * settings. */
+/* Test that an update is validated together with the service's current settings. */
 #include "server/api/iam/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "tests/unit/apply_world.h"
 
-static void bootstrap_at_level(uint32_t level)
+static void create_fixtures(void)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
-
-    settings.region = "us-east-1";
-    settings.level = level;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
     register_worker(1, "", 4096, 4096, 1);
     register_definition("web", 256, 256, 0);
 }
@@ -57,7 +49,7 @@ static const char blocked[] = "Both maximumPercent and minimumHealthyPercent can
 
 TEST(percents_that_would_block_deployments_are_refused_together)
 {
-    bootstrap_at_level(2);
+    create_fixtures();
     create_service("web", "web", 1, 1);
     set_percents(100, -1);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, blocked);
@@ -73,7 +65,7 @@ TEST(percents_that_would_block_deployments_are_refused_together)
 
 TEST(the_deployment_controller_cannot_change_to_external)
 {
-    bootstrap_at_level(2);
+    create_fixtures();
     create_service("web", "web", 1, 1);
     set_controller(ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__ECS);
     ck_assert_done();
@@ -83,7 +75,8 @@ TEST(the_deployment_controller_cannot_change_to_external)
 
 TEST(at_the_first_level_all_is_as_it_was_released)
 {
-    bootstrap_at_level(1);
+    world_reopen_at(1);
+    create_fixtures();
     create_service("web", "web", 1, 1);
     set_percents(100, -1);
     ck_assert_done();
@@ -139,23 +132,24 @@ TEST(a_missing_task_role_causes_one_event)
 {
     uint64_t seq;
 
-    bootstrap_at_level(2);
+    create_fixtures();
     seq = create_service("web", "web", 1, 1);
     ck_assert_int_eq(role_event_count(seq), 0);
-    register_with_role("arn:aws:iam::1:role/a");
+    register_with_role("arn:aws:iam::000000000000:role/a");
     update_service("web", -1, "web", false);
-    ck_assert_event(seq, "(service web) tasks have no credentials of the taskRoleArn "
-                         "arn:aws:iam::1:role/a: there is no such role. Make it, and then "
-                         "new tasks.");
+    ck_assert_event(seq,
+                    "(service web) tasks have no credentials of the taskRoleArn "
+                    "arn:aws:iam::000000000000:role/a: there is no such role. Make it, and then "
+                    "new tasks.");
     update_service("web", -1, NULL, true);
-    register_with_role("arn:aws:iam::1:role/a");
+    register_with_role("arn:aws:iam::000000000000:role/a");
     update_service("web", -1, "web", false);
     ck_assert_int_eq(role_event_count(seq), 1);
-    register_with_role("arn:aws:iam::1:role/b");
+    register_with_role("arn:aws:iam::000000000000:role/b");
     update_service("web", -1, "web", false);
     ck_assert_int_eq(role_event_count(seq), 2);
     create_role("c");
-    register_with_role("arn:aws:iam::1:role/c");
+    register_with_role("arn:aws:iam::000000000000:role/c");
     update_service("web", -1, "web", false);
     ck_assert_int_eq(role_event_count(seq), 2);
 }

@@ -30,7 +30,7 @@ static bool is_newer(const struct buffer *packed)
 }
 
 /* Apply one command sequence and return the final hash. apply_raw() checks each step. */
-static uint64_t run_history(const uint8_t *bytes, unsigned *out_changed)
+static uint64_t run_history(uint32_t level, const uint8_t *bytes, unsigned *out_changed)
 {
     struct buffer command = {0};
     struct source source = {.at = bytes, .left = BYTES};
@@ -39,7 +39,9 @@ static uint64_t run_history(const uint8_t *bytes, unsigned *out_changed)
     ck_assert_int_eq(env_write(w.env, &w.txn), 0);
     w.index = 0;
     for (unsigned i = 0; i < COMMANDS && source.left > 0; i++) {
-        if (i < OPS_SETUP)
+        if (i == 0)
+            ops_bootstrap(level, &command);
+        else if (i < OPS_SETUP)
             ops_setup(i, &command);
         else
             ops_next(&source, &command);
@@ -59,10 +61,25 @@ TEST(random_commands_keep_every_count_and_index)
 
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         fill(bytes, seed);
-        run_history(bytes, &done);
+        run_history(CURRENT_LEVEL, bytes, &done);
     }
     /* Enough of the commands must change the state. */
     ck_assert_uint_gt(done, SEEDS * COMMANDS / 8);
+    free(bytes);
+}
+
+TEST(a_random_log_of_an_old_level_is_applied_and_migrated)
+{
+    uint8_t *bytes = mem_zeroed(1, BYTES);
+    unsigned done = 0;
+
+    for (uint32_t level = 1; level < levels_known.highest; level++) {
+        for (uint64_t seed = 1; seed <= SEEDS / 8; seed++) {
+            fill(bytes, level * SEEDS + seed);
+            run_history(level, bytes, &done);
+            world_upgrade();
+        }
+    }
     free(bytes);
 }
 
@@ -73,11 +90,11 @@ TEST(the_same_history_gives_the_same_tables)
     uint64_t hash;
 
     fill(bytes, 99);
-    hash = run_history(bytes, &done);
-    ck_assert_uint_eq(run_history(bytes, &done), hash);
+    hash = run_history(CURRENT_LEVEL, bytes, &done);
+    ck_assert_uint_eq(run_history(CURRENT_LEVEL, bytes, &done), hash);
     fill(bytes, 100);
-    ck_assert_uint_ne(run_history(bytes, &done), hash);
+    ck_assert_uint_ne(run_history(CURRENT_LEVEL, bytes, &done), hash);
     free(bytes);
 }
 
-SUITE(.set_up = world_open, .tear_down = world_close);
+SUITE(.set_up = world_open_empty, .tear_down = world_close);

@@ -64,7 +64,6 @@ TEST(a_pending_container_shows_why_it_waits)
     ck_assert(!report_as(STATE__TASK_STATE__TASK_PENDING, &container));
 }
 
-/* Managers of level 2 would not store it. */
 TEST(a_pending_task_gets_its_address_from_level_3_on, .rows = 2)
 {
     State__NetworkInterface reported = STATE__NETWORK_INTERFACE__INIT;
@@ -72,7 +71,7 @@ TEST(a_pending_task_gets_its_address_from_level_3_on, .rows = 2)
     scope(task_status_record_free) State__TaskStatus *status = NULL;
     char address[] = "10.96.0.7";
 
-    bootstrap(2 + (uint32_t)_i);
+    world_reopen_at(_i ? CURRENT_LEVEL : 2);
     worker = register_worker(1, "", 4096, 4096, 1);
     register_definition("web", 100, 100, 0);
     place_tasks(create_service("web", "web", 1, 1), 1, 1, 1, worker);

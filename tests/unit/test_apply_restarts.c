@@ -38,19 +38,14 @@ static void report_program(State__TaskState state, int code, uint32_t restarts, 
 }
 
 /* Create a service that wants two tasks, and run one of them. */
-static void run_with_rule(uint32_t level, const char *rule)
+static void run_with_rule(const char *rule)
 {
     Ecs__MapEntry label = ECS__MAP_ENTRY__INIT, *labels[] = {&label};
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
     Ecs__ContainerDefinition *containers[] = {&container};
     Ecs__RegisterTaskDefinitionRequest request = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
     Command__RegisterTaskDefinition body = COMMAND__REGISTER_TASK_DEFINITION__INIT;
-    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
-    State__Settings settings = STATE__SETTINGS__INIT;
 
-    settings.level = level;
-    bootstrap.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
     label.key = RESTART_LABEL;
     label.value = (char *)rule;
     container.name = "main";
@@ -94,18 +89,19 @@ static const struct {
     int code;
     uint32_t restarts, completed, abandoned;
 } endings[] = {
-    {"on-failure", EXITED, 4, 0, .completed = 1},
-    {"on-failure", EXITED, 3, .code = 0}, /* Managers of 0.3.0 replace it. */
-    {"on-failure", EXITED, 4, .code = 1}, /* An older worker does not restart it in place. */
-    {"on-failure", REBOOTED_REASON, 4, .code = NO_EXIT},
-    {"on-failure", LEASE_EXPIRED_PREFIX "x", 4, .code = 0},
-    {"on-failure:2", EXITED, 4, 1, .restarts = 1},
-    {"on-failure:2", EXITED, 4, 1, .restarts = 2, .abandoned = 1},
-    {"no", EXITED, 4, 0, .completed = 1},
-    {"no", EXITED, 4, 1, .abandoned = 1},
-    {"no", REBOOTED_REASON, 4, NO_EXIT, .abandoned = 1},
-    {"always", EXITED, 4, .code = 0},
-    {"on-failure:", EXITED, 4, .code = 0}, /* An invalid rule is none. */
+    {"on-failure", EXITED, CURRENT_LEVEL, 0, .completed = 1},
+    {"on-failure", EXITED, 3, .code = 0}, /* Level 3 replaces it. */
+    {"on-failure", EXITED, CURRENT_LEVEL,
+     .code = 1}, /* An older worker does not restart it in place. */
+    {"on-failure", REBOOTED_REASON, CURRENT_LEVEL, .code = NO_EXIT},
+    {"on-failure", LEASE_EXPIRED_PREFIX "x", CURRENT_LEVEL, .code = 0},
+    {"on-failure:2", EXITED, CURRENT_LEVEL, 1, .restarts = 1},
+    {"on-failure:2", EXITED, CURRENT_LEVEL, 1, .restarts = 2, .abandoned = 1},
+    {"no", EXITED, CURRENT_LEVEL, 0, .completed = 1},
+    {"no", EXITED, CURRENT_LEVEL, 1, .abandoned = 1},
+    {"no", REBOOTED_REASON, CURRENT_LEVEL, NO_EXIT, .abandoned = 1},
+    {"always", EXITED, CURRENT_LEVEL, .code = 0},
+    {"on-failure:", EXITED, CURRENT_LEVEL, .code = 0}, /* An invalid rule is none. */
 };
 
 /* The scheduler would replace the task as soon as it is STOPPING. */
@@ -113,7 +109,8 @@ TEST(a_task_that_ends_for_good_is_taken_off_the_desired_count_once, .rows = ROWS
 {
     const uint32_t completed = endings[_i].completed, abandoned = endings[_i].abandoned;
 
-    run_with_rule(endings[_i].level, endings[_i].rule);
+    world_reopen_at(endings[_i].level);
+    run_with_rule(endings[_i].rule);
     report_program(STATE__TASK_STATE__TASK_STOPPING, endings[_i].code, endings[_i].restarts,
                    endings[_i].reason);
     check_counts(2 - completed - abandoned, completed, abandoned);
@@ -127,7 +124,7 @@ TEST(a_task_that_ends_for_good_is_taken_off_the_desired_count_once, .rows = ROWS
 
 TEST(a_task_that_was_stopped_or_is_outdated_does_not_lower_the_count, .rows = 2)
 {
-    run_with_rule(4, "no");
+    run_with_rule("no");
     if (_i == 0)
         stop_task(id_of(TASK), "by hand");
     else
@@ -138,7 +135,7 @@ TEST(a_task_that_was_stopped_or_is_outdated_does_not_lower_the_count, .rows = 2)
 
 TEST(restarts_in_place_count_as_failures_except_in_a_burst)
 {
-    run_with_rule(4, "always");
+    run_with_rule("always");
     report_program(STATE__TASK_STATE__TASK_RUNNING, 1, 1, "");
     ck_assert_event(service, "(service web) (task 0000000000000000000000000000000a) failed and was "
                              "restarted (container main, exit code N).");

@@ -337,16 +337,10 @@ TEST(another_network_is_rolled_out_and_another_count_is_not)
 
 TEST(a_service_event_reports_that_the_default_group_replaces_a_foreign_group)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
     Ecs__AwsVpcConfiguration vpc = ECS__AWS_VPC_CONFIGURATION__INIT;
     Ecs__NetworkConfiguration network = ECS__NETWORK_CONFIGURATION__INIT;
     char *groups[] = {"sg-0123abcd"};
 
-    settings.region = "us-east-1";
-    settings.level = 2;
-    bootstrap.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
     vpc.security_groups = groups;
     vpc.n_security_groups = 1;
     network.awsvpc_configuration = &vpc;

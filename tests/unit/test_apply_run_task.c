@@ -15,7 +15,8 @@ TEST(run_task_creates_standalone_tasks_and_reports_placement_failures)
     ck_assert_ptr_null(w.result->failures[0]->arn);
     ck_assert_str_eq(w.result->failures[1]->reason, "RESOURCE:CPU");
     ck_assert_str_eq(w.result->failures[1]->arn,
-                     "arn:aws:ecs:::container-instance/default/00000000000000000000000000000001");
+                     "arn:aws:ecs:us-east-1:000000000000:container-instance/default/"
+                     "00000000000000000000000000000001");
     task = task_of(1);
     ck_assert_str_eq(task->group, "family:web");
     ck_assert_str_eq(task->started_by, "me");
@@ -37,8 +38,9 @@ TEST(a_repeated_token_gets_the_first_response_or_a_conflict)
     run_task("token", 2, 11, 2);
     ck_assert_int_eq(w.result->problem->code, COMMAND__ERROR_CODE__ERROR_CONFLICT);
     ck_assert_uint_eq(w.result->problem->n_resource_ids, 2);
-    ck_assert_str_eq(w.result->problem->resource_ids[0],
-                     "arn:aws:ecs:::task/default/00000000000000000000000000000001");
+    ck_assert_str_eq(
+        w.result->problem->resource_ids[0],
+        "arn:aws:ecs:us-east-1:000000000000:task/default/00000000000000000000000000000001");
     run_task("other", 1, 11, 1);
     ck_assert_str_eq(w.result->task_ids[0], id_of(11));
 }

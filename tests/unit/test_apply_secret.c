@@ -224,7 +224,7 @@ TEST(secrets_are_forgotten_after_the_last_task, .rows = 2)
     State__Secret *record = NULL;
     uint64_t worker, service;
 
-    bootstrap(2 + (uint32_t)_i);
+    world_reopen_at(_i ? CURRENT_LEVEL : 2);
     create_cluster("default");
     register_definition("web", 1, 10, 0);
     worker = register_worker(1, "default", 1024, 1024, 1);

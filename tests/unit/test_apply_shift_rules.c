@@ -5,7 +5,8 @@
 
 #define OTHER_ARN GROUP("other", "0000000000000003")
 #define RULE(id)                                                                                   \
-    "arn:aws:elasticloadbalancing:us-east-1:1:listener-rule/app/lb/00000000000000ff/" id
+    "arn:aws:elasticloadbalancing:us-east-1:000000000000:listener-rule/app/lb/"                    \
+    "00000000000000ff/" id
 /* The default rules of the listener that forwards to WEB_ARN and of the test listener. */
 #define PRODUCTION RULE("0000000000000001/1000000000000000")
 #define TESTING    RULE("0000000000000004/4000000000000000")
@@ -15,12 +16,10 @@ enum { OTHER_SEQ = 3, ALL = 1000 };
 
 static uint64_t worker;
 static unsigned tasks;
-static uint32_t level = 2;
 
 static void create_fixtures(void)
 {
     tasks = 0;
-    bootstrap(level);
     create_cluster("default");
     add_group(WEB_SEQ, "web", NULL, NULL, 1);
     add_group(OTHER_SEQ, "other", NULL, NULL, 0);
@@ -157,26 +156,33 @@ static void forward_all(const char *rule, const char *from, const char *to)
 
 TEST(each_deployment_swaps_the_groups)
 {
-    ck_assert_uint_eq(deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), OTHER_SEQ);
-    ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
-    ck_assert_weights(TESTING, WEB_ARN, 0, OTHER_ARN, 100);
+    ck_assert_uint_eq(deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), WEB_SEQ);
     update(NULL);
     ck_assert_done();
-    ck_assert_uint_eq(run_task(), WEB_SEQ);
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
-    ck_assert_uint_eq(services_in(WEB_SEQ), 1);
+    ck_assert_uint_eq(run_task(), OTHER_SEQ);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
     ck_assert_uint_eq(services_in(OTHER_SEQ), 1);
+    ck_assert_uint_eq(services_in(WEB_SEQ), 1);
     GO(CLEAN_UP, ALL);
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
+    ck_assert_weights(TESTING, WEB_ARN, 0, OTHER_ARN, 100);
+    END(SUCCEEDED);
+    update(NULL);
+    ck_assert_uint_eq(run_task(), WEB_SEQ);
 }
 
-TEST(from_level_3_a_first_deployment_leaves_the_rules_alone)
+TEST(at_level_2_a_first_deployment_shifts_too)
+{
+    world_reopen_at(2);
+    ck_assert_uint_eq(deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), OTHER_SEQ);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
+}
+
+TEST(a_first_deployment_leaves_the_rules_alone)
 {
     scope(forward_fini) struct forward forward = {0};
 
-    level = 3;
     ck_assert_uint_eq(deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), WEB_SEQ);
-    level = 2;
     ck_assert_int_eq(forward_find(w.txn, PRODUCTION, &forward), 0);
     ck_assert_uint_eq(forward.action->forward_config->n_target_groups, 1);
     update(NULL);
@@ -190,19 +196,19 @@ TEST(weights_follow_each_step)
     deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
     update(NULL);
     GO(SCALE_UP, 0);
-    ck_assert_weights(TESTING, OTHER_ARN, 100, WEB_ARN, 0);
+    ck_assert_weights(TESTING, WEB_ARN, 100, OTHER_ARN, 0);
     GO(TEST_TRAFFIC_SHIFT, 0);
-    ck_assert_weights(TESTING, OTHER_ARN, 0, WEB_ARN, 100);
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
+    ck_assert_weights(TESTING, WEB_ARN, 0, OTHER_ARN, 100);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
     GO(PRODUCTION_TRAFFIC_SHIFT, 50);
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 950, WEB_ARN, 50);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 950, OTHER_ARN, 50);
     GO(PRODUCTION_TRAFFIC_SHIFT, 999);
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 1, WEB_ARN, 999);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 1, OTHER_ARN, 999);
     GO(PRODUCTION_TRAFFIC_SHIFT, ALL);
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
     BACK(CLEAN_UP, 0);
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
-    ck_assert_weights(TESTING, OTHER_ARN, 100, WEB_ARN, 0);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
+    ck_assert_weights(TESTING, WEB_ARN, 100, OTHER_ARN, 0);
 }
 
 TEST(the_next_one_begins_where_requests_go_again)
@@ -213,8 +219,8 @@ TEST(the_next_one_begins_where_requests_go_again)
     GO(PRODUCTION_TRAFFIC_SHIFT, 50);
     update(NULL);
     ck_assert_done();
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 100, WEB_ARN, 0);
-    ck_assert_uint_eq(run_task(), WEB_SEQ);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
+    ck_assert_uint_eq(run_task(), OTHER_SEQ);
 }
 
 /* ---- after an incomplete deployment */
@@ -252,6 +258,7 @@ static void start_shifting(uint32_t production)
     struct desired desired;
 
     create_fixtures();
+    create_balanced("neighbour", "web", 0, WEB_ARN, -1); /* Otherwise it would start in place. */
     desired_init(&desired, ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
     create(&desired);
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
@@ -336,13 +343,13 @@ TEST(traffic_does_not_go_back_to_a_revision_without_tasks)
 {
     deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
     update(NULL);
-    ck_assert_uint_eq(run_task(), WEB_SEQ);
+    ck_assert_uint_eq(run_task(), OTHER_SEQ);
     GO(CLEAN_UP, ALL);
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPED, 0, w.now_ms, "");
     BACK(SCALE_UP, ALL);
     update(NULL);
     ck_assert_source(2, STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 0, WEB_ARN, 100);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
 }
 
 /* ---- external changes */
@@ -364,14 +371,14 @@ TEST(an_external_change_of_weights_is_kept_and_halts_the_deployment)
     deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__CANARY);
     update(NULL);
     GO(PRODUCTION_TRAFFIC_SHIFT, 50);
-    forward_all(PRODUCTION, WEB_ARN, OTHER_ARN);
+    forward_all(PRODUCTION, OTHER_ARN, WEB_ARN);
     GO(PRE_PRODUCTION_TRAFFIC_SHIFT, 50);
     ck_assert_stage(STATE__SHIFT_STAGE__SHIFT_PRODUCTION_TRAFFIC_SHIFT, true);
-    ck_assert_weights(PRODUCTION, OTHER_ARN, 1, WEB_ARN, 0);
+    ck_assert_weights(PRODUCTION, WEB_ARN, 1, OTHER_ARN, 0);
     ck_assert_event(service,
                     "(service web) waits with its deployment, since somebody else has changed how "
                     "requests are forwarded. To go on, the rule " PRODUCTION
-                    " has to forward 5.0 % to " WEB_ARN ", and all else to " OTHER_ARN ".");
+                    " has to forward 5.0 % to " OTHER_ARN ", and all else to " WEB_ARN ".");
     record = service_of(service);
     event_count = record->event_count;
     state__service__free_unpacked(record, NULL);
@@ -405,7 +412,11 @@ TEST(a_rolling_deployment_stays_in_its_group)
 {
     struct desired desired;
 
-    ck_assert_uint_eq(deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN), OTHER_SEQ);
+    deploy_first(ECS__DEPLOYMENT_STRATEGY__VALUE__BLUE_GREEN);
+    update(NULL);
+    ck_assert_uint_eq(run_task(), OTHER_SEQ);
+    GO(CLEAN_UP, ALL);
+    END(SUCCEEDED);
     desired_init(&desired, ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING);
     update(&desired);
     ck_assert_done();

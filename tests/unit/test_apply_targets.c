@@ -14,7 +14,6 @@ static uint64_t worker, service;
 /* Create the service "web" with tasks 1 to `count` running on ports 4001 and up. */
 static void create_fixtures(const char *delay, int grace_s, unsigned count)
 {
-    bootstrap(2);
     create_cluster("default");
     add_group(WEB_SEQ, "web", NULL, delay, 1);
     define("web", NULL);
@@ -282,14 +281,11 @@ TEST(a_fenced_zone_waits_for_nothing)
 
 TEST(in_a_large_fenced_zone_the_leader_ends_the_drains)
 {
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
     struct verdicts *verdicts = verdicts_new(0);
     Command__ReportTargets *body = NULL;
     bool waits;
 
     create_fixtures("60", -1, 0);
-    raise.level = 3;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
     for (unsigned id = 2; id <= 65; id++)
         worker = register_worker(id, "default", 1024, 1024, 1);
     place_tasks(service, primary_of(service), 1, 1, worker);
@@ -449,17 +445,11 @@ static size_t target_count(void)
 /* Tasks 1 and 2 are healthy, and 3 has not been checked yet. */
 TEST(only_like_aws_the_targets_of_a_lost_worker_stay_until_they_fail_or_it_returns, .rows = 2)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap first = COMMAND__BOOTSTRAP__INIT;
     Command__LoseWorkers loss = COMMAND__LOSE_WORKERS__INIT;
     const bool is_like_aws = _i;
 
-    settings.region = "us-east-1";
-    settings.account = "1";
-    settings.level = 4;
-    settings.aws_speed = is_like_aws;
-    first.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &first);
+    if (is_like_aws)
+        world_reopen_like_aws();
     create_fixtures(NULL, -1, 3);
     for (unsigned task = 1; task <= 2; task++)
         report_target_health(WEB_SEQ, task, HEALTHY, "", false);

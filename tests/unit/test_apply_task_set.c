@@ -289,7 +289,7 @@ TEST(a_deleted_one_is_forgotten_once_its_tasks_have_stopped)
 TEST(a_deletion_succeeds_if_the_set_ends_before_the_response)
 {
     scope(message_free) ProtobufCMessage *result = NULL, *response = NULL;
-    const State__Settings settings = STATE__SETTINGS__INIT;
+    const State__Settings settings = current_settings();
     struct render render = {.settings = &settings};
 
     create_fixtures();
@@ -367,12 +367,6 @@ TEST(a_service_is_deleted_with_its_task_sets)
 
 TEST(a_scale_is_kept_to_its_last_digit)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
-
-    settings.level = 2;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
     create_fixtures();
     create_set("web", FIRST, 33.333, NULL);
     ck_assert_double_eq(find_set(FIRST).set.scale_percent, 33.333);

@@ -48,7 +48,7 @@ static void save(const char *variable, const char *path)
 
 static void set_up(void)
 {
-    open_access_at(3);
+    open_empty_access();
     ok("ec2:CreateLaunchTemplate",
        "'launch_template_name':'web','launch_template_data':{'instance_type':'t3.large'}");
 }

@@ -101,25 +101,15 @@ TEST(attributes_are_checked, .rows = ROWS(values))
 {
     const struct attribute_case *row = &values[_i];
 
-    ck_assert_int_eq(attribute_check(row->of, row->key, row->value, 3), row->outcome);
+    ck_assert_int_eq(attribute_check(row->of, row->key, row->value), row->outcome);
 }
 
-TEST(an_attribute_that_0_2_0_refuses_is_accepted_from_level_3_on)
-{
-    static const char key[] = "target_health_state.unhealthy.connection_termination.enabled";
-
-    ck_assert_int_eq(attribute_check(OF_NETWORK_GROUP, key, "false", 2), ATTRIBUTE_IS_UNSUPPORTED);
-    ck_assert_int_eq(attribute_check(OF_NETWORK_GROUP, key, "false", 3), ATTRIBUTE_IS_VALID);
-}
-
-TEST(the_strictest_mode_needs_level_3_and_monitor_is_unsupported)
+TEST(the_strictest_mode_is_valid_and_monitor_is_unsupported)
 {
     static const char key[] = "routing.http.desync_mitigation_mode";
 
-    ck_assert_int_eq(attribute_check(OF_APPLICATION, key, "strictest", 2),
-                     ATTRIBUTE_IS_UNSUPPORTED);
-    ck_assert_int_eq(attribute_check(OF_APPLICATION, key, "strictest", 3), ATTRIBUTE_IS_VALID);
-    ck_assert_int_eq(attribute_check(OF_APPLICATION, key, "monitor", 3), ATTRIBUTE_IS_UNSUPPORTED);
+    ck_assert_int_eq(attribute_check(OF_APPLICATION, key, "strictest"), ATTRIBUTE_IS_VALID);
+    ck_assert_int_eq(attribute_check(OF_APPLICATION, key, "monitor"), ATTRIBUTE_IS_UNSUPPORTED);
 }
 
 TEST(unchanged_attributes_have_their_defaults)

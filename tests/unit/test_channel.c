@@ -1,6 +1,5 @@
 /* Tests a service's channel in apply. The test plays the service's owner, and the workers of its
  * two members, whose tasks are 10 and 11. */
-#include "proto/level/level.h"
 #include "server/api/cloudmap/endpoints.h"
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
@@ -134,7 +133,7 @@ static void create_pair(void)
          "'memory':16}]}");
     call("CreateService",
          "{'serviceName':'db','taskDefinition':'db','desiredCount':2,'serviceRegistries':[{"
-         "'registryArn':'arn:aws:servicediscovery:us-east-1:1:service/%s'}],"
+         "'registryArn':'arn:aws:servicediscovery:us-east-1:000000000000:service/%s'}],"
          "'networkConfiguration':{'awsvpcConfiguration':{'subnets':['subnet-a']}},'tags':["
          "{'key':'cais:members','value':'on'},{'key':'cais:virtual-address','value':'on'}]}",
          name);
@@ -144,9 +143,8 @@ static void create_pair(void)
 static void open_pair(void)
 {
     world_open();
-    bootstrap(levels_known.highest);
-    join(W1, "a", AGENT_STATEFUL_RELEASE, "");
-    join(W2, "a", AGENT_STATEFUL_RELEASE, "");
+    join(W1, "a", version_text, "");
+    join(W2, "a", version_text, "");
     create_pair();
     open_channel();
     place_member(FIRST, 0);
@@ -160,7 +158,7 @@ static void assert_leads_to(unsigned task)
 {
     scope(registry_record_free) State__Registry *registry = NULL;
     scope(endpoints_fini) struct endpoints endpoints = {0};
-    const State__Settings settings = STATE__SETTINGS__INIT;
+    const State__Settings settings = current_settings();
     Network__VirtualService *service;
 
     ck_assert_int_eq(table_get(w.txn, &map_virtual_table, key_number(SERVICE), &service), 0);

@@ -86,7 +86,6 @@ static void set_up(void)
     char *balancer;
 
     open_cluster();
-    world_raise_level(2);
     balancer = make_balancer("web", "");
     groups[0] = make_group("blue", ",'TargetType':'instance'");
     groups[1] = make_group("green", ",'TargetType':'instance'");
@@ -431,7 +430,6 @@ TEST(deployments_end_and_go_with_their_group, .rows = 2 * ROWS(deletions))
     int row = _i % ROWS(deletions);
     json_t *json;
 
-    world_raise_level(3);
     make_deployment_group("");
     stopped = deploy("");
     code_do("StopDeployment", "{'deploymentId':'%s','autoRollbackEnabled':true}", stopped);
@@ -460,7 +458,13 @@ TEST(deployments_end_and_go_with_their_group, .rows = 2 * ROWS(deletions))
     free(deploy("")); /* Refused while another is active. */
 }
 
-TEST(below_level_3_a_deployment_outlives_its_group)
+static void set_up_level_2(void)
+{
+    world_level = 2;
+    set_up();
+}
+
+TEST(below_level_3_a_deployment_outlives_its_group, .in = "level 2")
 {
     scope(text_free) char *id = NULL;
 
@@ -686,3 +690,4 @@ TEST(only_code_deploy_rolls_out, .rows = ROWS(updates))
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);
+CASE("level 2", .set_up = set_up_level_2, .tear_down = tear_down);

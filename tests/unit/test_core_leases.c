@@ -2,6 +2,7 @@
  * controls. The simulator checks the timing. */
 #include "proto/codec/message.h"
 #include "proto/lease.pb-c.h"
+#include "proto/level/version.h"
 #include "server/api/ecs/task/leased.h"
 #include "server/consensus/core/core_internal.h"
 #include "tests/unit/cases.h"
@@ -47,7 +48,7 @@ static void register_as(uint64_t session)
     request.name = "w";
     request.zone = "us-east-1a";
     request.address = "127.0.0.1";
-    request.version = "0.3.0";
+    request.version = (char *)version_text;
     request.cpu = request.memory = 4096;
     message_free(call(RPC_REGISTER, &request.base));
 }

@@ -1,5 +1,4 @@
 /* Tests that a load balancer's state, and its services' condition, say whether a node serves it. */
-#include "proto/level/level.h"
 #include "server/model/balancing/node_addresses.h"
 #include "tests/unit/balancing_calls.h"
 #include "tests/unit/cases.h"

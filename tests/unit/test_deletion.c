@@ -1,5 +1,4 @@
 /* Runs deletion.txt through the HTTP server, on one manager's tables. */
-#include "proto/level/level.h"
 #include "server/manager/features/definition_cleanup/unused_definitions.h"
 #include "server/services/efs/api/tables.h"
 #include "server/services/sns/manager/outbox.h"
@@ -142,8 +141,6 @@ TEST(a_resource_deleted_in_any_state_is_gone_and_its_successor_is_empty)
         world_open();
         for (int i = 1; i <= WORLD_WORKERS; i++)
             register_worker(i);
-        while (world.level < levels_known.highest)
-            world_raise_level(world.level + 1);
         cluster_skip(0);
         try_kind(kind, true);
         events_world_close();

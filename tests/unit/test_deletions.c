@@ -59,16 +59,17 @@ static void create_repository(const char *name, int records)
 
 TEST(a_small_repository_goes_in_one_command)
 {
-    queues_open_at(3);
+    world_open();
     create_repository("web", KEYS_PER_COMMAND);
     done(ECR "DeleteRepository", "'repositoryName':'web','force':true");
     ck_assert_uint_eq(keys_in(TABLE_REPOSITORY_IMAGE), 0);
     ck_assert_int_eq(finish(TABLE_REPOSITORY_IMAGE), 0);
 }
 
-TEST(beside_managers_of_level_2_a_large_one_does_too)
+TEST(at_level_2_a_large_one_does_too)
 {
-    queues_open_at(2);
+    world_level = 2;
+    world_open();
     create_repository("web", MANY);
     done(ECR "DeleteRepository", "'repositoryName':'web','force':true");
     ck_assert_uint_eq(keys_in(TABLE_REPOSITORY_IMAGE), 0);
@@ -77,7 +78,7 @@ TEST(beside_managers_of_level_2_a_large_one_does_too)
 
 TEST(large_repositories_go_in_steps_and_leave_their_neighbour)
 {
-    queues_open_at(3);
+    world_open();
     create_repository("web", MANY);
     create_repository("web/a", 2);
     create_repository("web/b", MANY);
@@ -95,7 +96,7 @@ TEST(a_new_repository_of_the_name_starts_empty)
 {
     State__RepositoryImage *tag;
 
-    queues_open_at(3);
+    world_open();
     create_repository("web", MANY);
     done(ECR "DeleteRepository", "'repositoryName':'web','force':true");
     done(ECR "CreateRepository", "'repositoryName':'web'");
@@ -140,7 +141,7 @@ TEST(the_events_of_a_removed_target_go_in_steps)
 {
     scope(event_rule_record_free) State__EventRule *rule = NULL;
 
-    queues_open_at(3);
+    world_open();
     done("AWSEvents.PutRule", "'Name':'r','ScheduleExpression':'rate(1 day)'");
     done("AWSEvents.PutTargets",
          "'Rule':'r','Targets':[{'Id':'a','Arn':'" ARN "q'},{'Id':'b','Arn':'" ARN "q'}]");
@@ -162,7 +163,7 @@ static State__Schedule *open_with_schedules(void)
     scope(schedule_record_free) State__Schedule *copy = NULL;
     State__Schedule *last;
 
-    queues_open_at(3);
+    world_open();
     done("iam.CreateRole",
          "'RoleName':'r','AssumeRolePolicyDocument':'{\\'Version\\':\\'2012-10-17\\',"
          "\\'Statement\\':{\\'Effect\\':\\'Allow\\',\\'Action\\':\\'sts:AssumeRole\\',"
@@ -238,7 +239,7 @@ TEST(the_groups_of_an_application_go_in_steps)
     State__DeploymentGroup group = STATE__DEPLOYMENT_GROUP__INIT;
     char name[16];
 
-    queues_open_at(3);
+    world_open();
     done("CodeDeploy_20141006.CreateApplication", "'applicationName':'a','computePlatform':'ECS'");
     ck_assert_int_eq(table_get(w.txn, &code_application_table, key_text("a"), &application), 0);
     spec.deployment_group_name = service.cluster_name = service.service_name = name;

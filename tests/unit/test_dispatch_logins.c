@@ -13,10 +13,8 @@ enum { NOW_MS = 1000 };
 
 static State__Settings cluster(void)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
 
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
     settings.ca_key = (ProtobufCBinaryData){3, (uint8_t *)"key"};
     return settings;
 }

@@ -104,7 +104,7 @@ static Worker__PullResponse *add_as(const char *role, const char *value_from, co
     Ecs__ContainerDefinition *containers[] = {&container, &container};
     Ecs__RepositoryCredentials credentials = ECS__REPOSITORY_CREDENTIALS__INIT;
     Ecs__Secret secret = ECS__SECRET__INIT, *secrets[] = {&secret};
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     Worker__PullResponse *response = mem_new(Worker__PullResponse);
 
     worker__pull_response__init(response);
@@ -115,8 +115,6 @@ static Worker__PullResponse *add_as(const char *role, const char *value_from, co
     container.repository_credentials = registry ? &credentials : NULL;
     definition.container_definitions = containers;
     definition.n_container_definitions = 2;
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
     ck_assert_int_eq(dispatch_add_secrets(w.txn, &settings,
                                           &(struct secrets_wanted){&definition, role}, 0, response),
                      0);

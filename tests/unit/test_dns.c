@@ -511,7 +511,6 @@ TEST(a_health_check_probes_at_its_interval, .rows = ROWS(intervals))
     struct reply reply;
 
     expect("db.internal", LDNS_RR_TYPE_A, LDNS_RCODE_NXDOMAIN, 0);
-    world_raise_level(2);
     reply = ask("POST / HTTP/1.1\r\n" JSON_TYPE AUTHORIZATION
                 "X-Amz-Target: AWSDnsV20130401.CreateHealthCheck\r\n",
                 body);

@@ -12,16 +12,6 @@ static struct dns_nodes *nodes;
 static uint64_t now_ms;
 static bool serves_udp; /* Whether the next worker added serves UDP. */
 
-static void bootstrap(void)
-{
-    State__Settings settings = STATE__SETTINGS__INIT;
-
-    settings.region = T("eu-1");
-    settings.account = T("000000000000");
-    settings.level = 2;
-    ck_assert_int_eq(table_put_settings(w.txn, &settings), 0);
-}
-
 static void put_balancer(const char *type, const char *scheme, const char *subnet)
 {
     Elbv2__CreateLoadBalancerRequest spec = ELBV2__CREATE_LOAD_BALANCER_REQUEST__INIT;
@@ -64,8 +54,10 @@ static void put_worker(uint64_t seq, const char *zone, const char *addresses, bo
 
 static void set_up(void)
 {
-    world_open();
-    bootstrap();
+    State__Settings settings = current_settings();
+
+    settings.region = T("eu-1");
+    world_open_with(settings);
     nodes = dns_nodes_new();
     put_worker(1, "a", "10.0.1.1,10.0.1.2", true);
     put_worker(2, "b", "10.0.2.1,10.0.2.2", true);

@@ -3,7 +3,6 @@
 #include <signal.h>
 
 #include "proto/codec/message.h"
-#include "proto/level/level.h"
 #include "server/base/bytes.h"
 #include "server/worker/spec/docker_check.h"
 #include "tests/unit/cases.h"
@@ -28,7 +27,7 @@ static const struct {
     {HOST_PORTS_LABEL, "53:53/tcp,,", false},
 };
 
-TEST(labels_are_validated_and_need_level_4, .rows = ROWS(labels))
+TEST(labels_are_validated, .rows = ROWS(labels))
 {
     Ecs__RegisterTaskDefinitionRequest spec = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
     Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
@@ -42,7 +41,6 @@ TEST(labels_are_validated_and_need_level_4, .rows = ROWS(labels))
     spec.has_network_mode = true;
     spec.network_mode = ECS__NETWORK_MODE__VALUE__awsvpc;
     ck_assert_int_eq(docker_labels_problem(&spec, &container) == NULL, labels[_i].is_valid);
-    ck_assert_uint_eq(level_needed(&levels_known, &spec.base, NULL), 4);
 }
 
 TEST(signals_have_the_names_that_docker_accepts)
@@ -50,18 +48,6 @@ TEST(signals_have_the_names_that_docker_accepts)
     ck_assert_int_eq(signal_parse("sigint"), SIGINT);
     ck_assert_int_eq(signal_parse("RTMIN"), SIGRTMIN);
     ck_assert_int_eq(signal_parse("SIGRTMAX-2"), SIGRTMAX - 2);
-}
-
-TEST(a_sixth_target_group_needs_level_4)
-{
-    Ecs__UpdateServiceRequest request = ECS__UPDATE_SERVICE_REQUEST__INIT;
-    Ecs__LoadBalancer one = ECS__LOAD_BALANCER__INIT;
-
-    request.load_balancers = (Ecs__LoadBalancer *[]){&one, &one, &one, &one, &one, &one};
-    request.n_load_balancers = 5;
-    ck_assert_uint_lt(level_needed(&levels_known, &request.base, NULL), 4);
-    request.n_load_balancers = 6;
-    ck_assert_uint_eq(level_needed(&levels_known, &request.base, NULL), 4);
 }
 
 /* `check` has the command, interval, timeout, retries, start period and start interval. */

@@ -9,6 +9,7 @@
 #include "server/system/random_bytes.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
+#include "tests/unit/cluster_settings.h"
 #include "tests/unit/mock_upstream.h"
 
 static struct image_registry *operators_registry;
@@ -217,7 +218,7 @@ TEST(an_image_that_nobody_could_record_is_to_be_pushed_again)
  * the result. */
 static char *login_of(const char *name, uint64_t expires_ms)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     Sts__Session session = STS__SESSION__INIT;
     scope(text_free) char *password = NULL, *pair = NULL;
     scope(buffer_fini) struct buffer encoded = {0};

@@ -300,16 +300,11 @@ TEST(a_changed_target_does_not_get_the_former_s_right_to_dead_letters)
 }
 
 static const struct {
-    uint32_t level;
     const char *denied_env, *dead_letters;
-} tagged_queues[] = {{LEVEL_STRICT_POLICIES, "prod", ""},
-                     {LEVEL_STRICT_POLICIES, "dev", "hello "},
-                     {LEVEL_STRICT_POLICIES - 1, "prod", "hello "}};
+} tagged_queues[] = {{"prod", ""}, {"dev", "hello "}};
 
 TEST(dead_letters_are_sent_under_the_tags_of_their_queue, .rows = ROWS(tagged_queues))
 {
-    while (world.level < tagged_queues[_i].level)
-        world_raise_level(world.level + 1);
     done("AmazonSQS.TagQueue", "{'QueueUrl':'q','Tags':{'env':'prod'}}");
     done("AWSIdentityManagementV20100508.PutRolePolicy",
          "{'RoleName':'s','PolicyName':'deny','PolicyDocument':'{`Version`:`2012-10-17`,"

@@ -14,8 +14,6 @@
 #define INTERNAL   ",'Scheme':'internal'"
 #define TAG(value) "'Tags':[{'Key':'cais:floating-addresses','Value':'" value "'}]"
 
-static State__Settings settings = STATE__SETTINGS__INIT;
-
 static void add_node(const char *addresses)
 {
     scope(worker_record_free) State__Worker *worker = NULL;
@@ -29,30 +27,13 @@ static void add_node(const char *addresses)
     ck_assert_int_eq(table_put_worker(w.txn, worker), 0);
 }
 
-static void open_at_level_3(void)
-{
-    world_open();
-    bootstrap(3);
-    settings.region = "us-east-1";
-    settings.account = "1";
-    settings.level = 3;
-}
-
-static void raise_level(void)
-{
-    Command__RaiseLevel body = COMMAND__RAISE_LEVEL__INIT;
-
-    settings.level = body.level = 4;
-    APPLY(RAISE_LEVEL, raise_level, &body);
-}
-
 /* The caller frees the result. */
 static char *arn_of(const char *name)
 {
     scope(load_balancer_record_free) State__LoadBalancer *record = NULL;
 
     ck_assert_int_eq(table_load_balancer_by_name(w.txn, name, &record), 0);
-    return balancer_arn(&settings, record);
+    return balancer_arn(&w.settings, record);
 }
 
 static const struct {
@@ -77,7 +58,7 @@ static void create(const char *name, int kind, const char *more)
     call(ELB "CreateTargetGroup", "{'Name':'%s','Protocol':'%s','Port':80}", name,
          kinds[kind].protocol);
     ck_assert_int_eq(table_target_group_by_name(w.txn, name, &group), 0);
-    group_arn = target_group_arn(&settings, group);
+    group_arn = target_group_arn(&w.settings, group);
     call(ELB "CreateListener",
          "{'LoadBalancerArn':'%s','Protocol':'%s','Port':80,'DefaultActions':[{'Type':'forward',"
          "'TargetGroupArn':'%s'}]}",
@@ -122,7 +103,7 @@ static const char *findings(size_t expected_count)
 {
     static struct buffer text;
     scope(inspection_free) Operator__Inspection *inspection = inspection_new("cluster");
-    const struct render render = {.txn = w.txn, .settings = &settings};
+    const struct render render = {.txn = w.txn, .settings = &w.settings};
 
     ck_assert_int_eq(inspect_exposure(&render, inspection), 0);
     buffer_clear(&text);
@@ -142,7 +123,6 @@ TEST(a_new_internal_balancer_floats_only_on_request, .rows = ROWS(kinds))
     const size_t both = 2 * kinds[_i].sockets;
 
     add_both_addresses();
-    raise_level();
     create("inner", _i, INTERNAL);
     ck_assert_uint_eq(floating_sockets("inner"), 0);
     create("outer", _i, "");
@@ -153,31 +133,11 @@ TEST(a_new_internal_balancer_floats_only_on_request, .rows = ROWS(kinds))
     findings(0);
 }
 
-TEST(an_older_one_floats_and_is_reported_until_it_is_tagged, .rows = ROWS(kinds))
-{
-    scope(text_free) char *arn = NULL;
-
-    add_both_addresses();
-    create("inner", _i, INTERNAL);
-    arn = arn_of("inner");
-    ck_assert_contains(findings(1), "When all managers are upgraded");
-    raise_level();
-    call(ELB "CreateLoadBalancer", "{'Name':'inner','Type':'%s'" INTERNAL "}", kinds[_i].type);
-    ck_assert_uint_eq(floating_sockets("inner"), 2 * kinds[_i].sockets);
-    ck_assert_contains(findings(1), "load balancer inner");
-    ck_assert_contains(findings(1), arn);
-    tag("inner", TAG("on"));
-    findings(0);
-    tag("inner", TAG("off"));
-    ck_assert_uint_eq(floating_sockets("inner"), 0);
-    findings(0);
-}
-
 /* Return the address that `cais services` shows for a service in this group. The caller frees it.
  */
 static char *shown_address(const char *name)
 {
-    const struct render render = {.txn = w.txn, .settings = &settings};
+    const struct render render = {.txn = w.txn, .settings = &w.settings};
     scope(target_group_record_free) State__TargetGroup *group = NULL;
     scope(entrances_free) struct entrances *entrances = NULL;
     scope(message_free) ProtobufCMessage *message =
@@ -200,7 +160,6 @@ TEST(a_service_is_shown_at_the_address_that_serves_it)
     scope(text_free) char *outer = NULL;
 
     add_both_addresses();
-    raise_level();
     create("inner", 0, INTERNAL);
     create("outer", 0, "");
     inner = shown_address("inner");
@@ -220,7 +179,6 @@ TEST(one_that_owns_no_port_is_not_reported)
 TEST(the_tag_acts_at_creation_and_on_public_balancers)
 {
     add_both_addresses();
-    raise_level();
     create("outer", 0, "," TAG("off"));
     create("inner", 0, INTERNAL "," TAG("on"));
     ck_assert_uint_eq(floating_sockets("outer"), 0);
@@ -230,14 +188,12 @@ TEST(the_tag_acts_at_creation_and_on_public_balancers)
 TEST(the_shared_address_of_a_lab_serves_all)
 {
     add_node("127.0.0.2+127.0.0.1");
-    raise_level();
     create("inner", 0, INTERNAL);
     ck_assert_uint_eq(floating_sockets("inner"), 1);
 }
 
 TEST(a_tag_that_would_not_act_is_refused)
 {
-    raise_level();
     create("inner", 0, INTERNAL);
     tag("inner", TAG("true"));
     ck_assert_refused_with("must be on or off");
@@ -252,7 +208,7 @@ static void store_role(const char *name, const char *subject)
     State__Identity role = STATE__IDENTITY__INIT;
     scope(text_free) char *trust = mem_format(
         "{\"Statement\":{\"Effect\":\"Allow\",\"Action\":\"sts:AssumeRoleWithWebIdentity\","
-        "\"Principal\":{\"Federated\":\"arn:aws:iam::1:oidc-provider/gitlab.com\"},"
+        "\"Principal\":{\"Federated\":\"arn:aws:iam::000000000000:oidc-provider/gitlab.com\"},"
         "\"Condition\":{\"StringLike\":{\"gitlab.com:sub\":\"%s\"}}}}",
         subject);
 
@@ -269,4 +225,4 @@ TEST(a_stored_role_that_trusts_all_customers_is_reported)
     ck_assert_contains(findings(1), "role wide");
 }
 
-SUITE(.set_up = open_at_level_3, .tear_down = world_close);
+SUITE(.set_up = world_open, .tear_down = world_close);

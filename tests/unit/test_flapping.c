@@ -14,7 +14,6 @@ static uint64_t shaky, stable, service;
 static void set_up(void)
 {
     world_open();
-    bootstrap(4);
     create_cluster("default");
     shaky = register_worker(1, "default", 4096, 4096, 1);
     stable = register_worker(2, "default", 4096, 4096, 1);
@@ -95,7 +94,7 @@ TEST(a_loss_is_counted_once_even_if_it_is_excused)
     ck_assert_history(6, 0);
 }
 
-TEST(the_command_of_an_older_level_records_nothing)
+TEST(a_command_from_an_old_log_records_nothing)
 {
     lose_worker(shaky);
     ck_assert_history(0, 0);
@@ -169,7 +168,7 @@ static size_t preferred_endpoints(void)
     State__Service named = *record;
     Ecs__CreateServiceRequest spec = *record->spec;
     State__Registry registry = STATE__REGISTRY__INIT;
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     struct endpoints endpoints;
     size_t count;
 

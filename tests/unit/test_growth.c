@@ -78,7 +78,6 @@ TEST(the_rules_of_other_groups_are_not_unpacked, .in = "world")
 {
     scope(buffer_fini) struct buffer large = {0};
 
-    world_raise_level(2);
     ec2("CreateSecurityGroup&GroupName=large&GroupDescription=d");
     buffer_append_text(&large, "AuthorizeSecurityGroupIngress&GroupName=large" SSH);
     for (int i = 1; i <= OTHER_RULES; i++)
@@ -194,11 +193,11 @@ static void ck_assert_full(int row, char digit, bool is_full)
 
 TEST(quotas_hold_from_level_3_on, .in = "world", .rows = ROWS(quotas))
 {
-    world_raise_level(2);
+    world_reopen_at(2, world_open);
     create_parents();
     resize(quotas[_i].table, quotas[_i].limit);
     ck_assert_full(_i, '1', false);
-    world_raise_level(3);
+    world_upgrade();
     resize(quotas[_i].table, quotas[_i].limit);
     ck_assert_full(_i, '2', true);
     resize(quotas[_i].table, quotas[_i].limit - 1);
@@ -239,8 +238,6 @@ TEST(deleted_clusters_and_services_leave_their_quotas, .in = "world")
     static const char one[] = "{'serviceName':'one','deploymentController':{'type':'EXTERNAL'}}";
     static const char two[] = "{'serviceName':'two','deploymentController':{'type':'EXTERNAL'}}";
 
-    world_raise_level(2);
-    world_raise_level(3);
     ck_assert_ecs(ECS_TARGET "CreateCluster", "{}", "ACTIVE");
     fill_clusters();
     ck_assert_ecs(ECS_TARGET "CreateCluster", "{'clusterName':'new'}", "10000 clusters");

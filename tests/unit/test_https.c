@@ -105,7 +105,7 @@ TEST(without_an_authority_there_is_nothing_to_show)
 TEST(any_host_will_do)
 {
     static char names[1025];
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     scope(https_free) struct https *https = NULL;
     scope(txn_abort) struct txn *txn = NULL;
 

@@ -9,7 +9,7 @@ static uint64_t service;
 
 static void open_at(uint32_t level)
 {
-    bootstrap(level);
+    world_reopen_at(level);
     rejoin(W1);
     add_group(WEB_SEQ, "web", NULL, NULL, 1);
     define("web", NULL);
@@ -31,15 +31,15 @@ static const struct {
     bool has_run;
     bool counts_in_apply, counts_in_events;
 } stops[] = {
-    {REBOOTED_REASON, 4, true, false, false},
-    {REBOOTED_REASON, 4, false, false, false},
-    {SHUTDOWN_REASON, 4, true, false, false},
-    {KILLED_WITH_AGENT_REASON, 4, true, false, false},
-    {"The task's supervisor was killed", 4, true, true, true},
-    {LEASE_REASON, 4, true, false, false},
-    {"Essential container in task exited", 4, true, true, true},
-    {"CannotPullContainerError: " REBOOTED_REASON, 4, false, true, true},
-    {REBOOTED_REASON, 3, true, true, false}, /* Managers of 0.3.0 must store the same bytes. */
+    {REBOOTED_REASON, CURRENT_LEVEL, true, false, false},
+    {REBOOTED_REASON, CURRENT_LEVEL, false, false, false},
+    {SHUTDOWN_REASON, CURRENT_LEVEL, true, false, false},
+    {KILLED_WITH_AGENT_REASON, CURRENT_LEVEL, true, false, false},
+    {"The task's supervisor was killed", CURRENT_LEVEL, true, true, true},
+    {LEASE_REASON, CURRENT_LEVEL, true, false, false},
+    {"Essential container in task exited", CURRENT_LEVEL, true, true, true},
+    {"CannotPullContainerError: " REBOOTED_REASON, CURRENT_LEVEL, false, true, true},
+    {REBOOTED_REASON, 3, true, true, false},
 };
 
 TEST(only_a_tasks_own_stop_is_counted_and_delays_the_next, .rows = ROWS(stops))
@@ -69,7 +69,7 @@ TEST(only_crashes_trip_the_circuit_breaker, .rows = 2)
 {
     scope(deployment_record_free) State__Deployment *deployment = NULL;
 
-    open_at(4);
+    open_at(CURRENT_LEVEL);
     start_breaker();
     for (unsigned task = 1; task <= 3; task++) {
         place_tasks(service, primary_of(service), task, 1, W1);
@@ -85,8 +85,8 @@ TEST(a_task_that_waits_for_its_lost_worker_fails_no_health_check, .rows = 2)
     scope(deployment_record_free) State__Deployment *deployment = NULL;
     const bool is_counted = _i == 0;
 
-    open_at(is_counted ? 3 : 4);
-    call("TagResource", "{'resourceArn':'arn:aws:ecs:us-east-1:1:service/default/web',"
+    open_at(is_counted ? 3 : CURRENT_LEVEL);
+    call("TagResource", "{'resourceArn':'arn:aws:ecs:us-east-1:000000000000:service/default/web',"
                         "'tags':[{'key':'cais:lost-after','value':'never'}]}");
     ck_assert_done();
     place_tasks(service, primary_of(service), 1, 1, W1);

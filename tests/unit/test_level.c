@@ -195,38 +195,3 @@ TEST(the_table_of_known_levels_is_consistent)
     for (size_t i = 0; i < levels_known.refused_count; i++)
         ck_assert(exists(&levels_known.refused[i]));
 }
-
-/* Version 0.1.0 would mistake the request metric for the memory metric. */
-TEST(a_policy_that_follows_requests_is_kept_from_0_1_0)
-{
-    Scaling__PredefinedMetricSpecification metric = SCALING__PREDEFINED_METRIC_SPECIFICATION__INIT;
-    Scaling__TargetTrackingScalingPolicyConfiguration how =
-        SCALING__TARGET_TRACKING_SCALING_POLICY_CONFIGURATION__INIT;
-    Scaling__PutScalingPolicyRequest request = SCALING__PUT_SCALING_POLICY_REQUEST__INIT;
-
-    how.predefined_metric_specification = &metric;
-    request.target_tracking_scaling_policy_configuration = &how;
-    ck_assert_uint_le(level_needed(&levels_known, &request.base, NULL), 1);
-    metric.resource_label = "app/a/0123456789abcdef/targetgroup/b/0123456789abcdef";
-    ck_assert_uint_eq(level_needed(&levels_known, &request.base, NULL), 2);
-}
-
-TEST(a_log_router_is_kept_from_0_1_0)
-{
-    Ecs__FirelensConfiguration router = ECS__FIRELENS_CONFIGURATION__INIT;
-    Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT;
-
-    ck_assert_uint_le(level_needed(&levels_known, &container.base, NULL), 1);
-    container.firelens_configuration = &router;
-    ck_assert_uint_eq(level_needed(&levels_known, &container.base, NULL), 2);
-}
-
-TEST(an_efs_volume_is_kept_from_0_1_0)
-{
-    Ecs__EFSVolumeConfiguration efs = ECS__EFSVOLUME_CONFIGURATION__INIT;
-    Ecs__Volume volume = ECS__VOLUME__INIT;
-
-    ck_assert_uint_le(level_needed(&levels_known, &volume.base, NULL), 1);
-    volume.efs_volume_configuration = &efs;
-    ck_assert_uint_eq(level_needed(&levels_known, &volume.base, NULL), 2);
-}

@@ -100,15 +100,8 @@ static void inflate_map(size_t bytes)
 /* Returns the version before the last change, which is small. */
 static Network__Version lead_with_map_of(size_t bytes)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
     Network__Version version;
 
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
-    settings.level = wanted ? MAP_PARTS_LEVEL : MAP_FIRST_LEVEL;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
     create_cluster("default");
     report_host(register_worker(1, "default", 1, 1, 1));
     ck_assert_int_eq(map_version(w.txn, &version), 0);

@@ -32,15 +32,7 @@ static void create_members(void)
 
 static void set_up(void)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
-
     world_open();
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
-    settings.level = 3;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
     create_cluster("default");
     register_definition("db", 1, 1, 0);
     worker = register_worker(1, "default", 1024, 1024, 1);

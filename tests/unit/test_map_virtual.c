@@ -123,9 +123,8 @@ TEST(from_level_4_a_service_has_the_names_of_the_tasks_that_serve, .rows = 2)
         {1, &pending, &starting, "blog old sg-1 "}, {1, &starting, &ready, "blog old sg-1 "},
         {2, &pending, &starting, "blog old sg-1 "}, {2, &starting, &ready, "new sg-1 "},
         {1, &ready, &starting, "new sg-1 "},        {3, &pending, &ready, ""}};
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = settings_at(_i ? CURRENT_LEVEL : 3);
 
-    settings.level = _i ? 4 : 3;
     register_names("blog,old");
     register_names("new");
     register_names("not valid");

@@ -17,7 +17,6 @@
 #include "proto/codec/printed.h"
 #include "proto/codec/problem.h"
 #include "proto/ecs.pb-c.h"
-#include "proto/level/level.h"
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/elbv2/attributes.h"
 #include "server/base/bytes.h"
@@ -429,8 +428,7 @@ static void check_balancing_attributes(void)
         attributes_append(of, NULL, 0, &all, &count);
         for (size_t i = 0; i < count; i++) {
             /* No attribute's default, and the only other value of desync_mitigation_mode. */
-            if (attribute_check(of, all[i]->key, "strictest", levels_known.highest) !=
-                ATTRIBUTE_IS_UNSUPPORTED)
+            if (attribute_check(of, all[i]->key, "strictest") != ATTRIBUTE_IS_UNSUPPORTED)
                 need_row("attribute", all[i]->key);
             elbv2__attribute__free_unpacked(all[i], NULL);
         }

@@ -10,18 +10,6 @@
 
 #define MADE_VPC "vpc-" VPC_USER_PREFIX "000000000001"
 
-static void bootstrap_at_level(uint32_t level)
-{
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
-
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
-    settings.level = level;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
-}
-
 /* Create the VPC with id MADE_VPC. */
 static void create_vpc(void)
 {
@@ -79,7 +67,6 @@ static bool is_ours(const char *labels, const char *vpc_id)
 
 TEST(a_namespace_is_of_the_vpc_that_it_names)
 {
-    bootstrap_at_level(2);
     create_vpc();
     create_namespace("made", MADE_VPC);
     create_namespace("usual", VPC_ID);
@@ -93,22 +80,17 @@ TEST(a_namespace_is_of_the_vpc_that_it_names)
 
 TEST(a_made_vpc_that_is_not_there_is_refused)
 {
-    bootstrap_at_level(2);
     try_create_namespace("made", MADE_VPC);
     ck_assert_ptr_nonnull(w.result->problem);
     ck_assert_ptr_nonnull(strstr(w.result->problem->text, MADE_VPC " does not exist"));
 }
 
-TEST(beside_managers_of_the_first_level_all_names_are_passed_on)
+TEST(a_namespace_of_the_first_level_is_of_every_vpc)
 {
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-
-    bootstrap_at_level(1);
+    world_reopen_at(1);
     create_namespace("old", VPC_ID);
     create_namespace("unchecked", MADE_VPC);
-    ck_assert(!is_ours("\3old", VPC_ID));
-    raise.level = 2;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
+    world_upgrade();
     ck_assert(is_ours("\3old", VPC_ID) && is_ours("\3old", MADE_VPC));
 }
 

@@ -15,16 +15,8 @@
 
 static uint64_t worker, service;
 
-static void bootstrap_at_level(uint32_t level)
+static void create_fixtures(void)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
-
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
-    settings.level = level;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
     create_cluster("default");
     register_definition("web", 1, 1, 0);
     worker = register_worker(1, "default", 1 << 20, 1 << 20, 1);
@@ -90,7 +82,7 @@ TEST(a_task_is_a_member_from_its_address_until_it_has_stopped)
 {
     scope(map_free) Network__Map *map = NULL;
 
-    bootstrap_at_level(2);
+    create_fixtures();
     run_at(1, "10.64.0.2");
     run_at(2, "127.128.0.7");
     map = read_since(NULL);
@@ -105,17 +97,16 @@ TEST(a_task_is_a_member_from_its_address_until_it_has_stopped)
 
 TEST(tasks_that_run_become_members_when_the_level_rises)
 {
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
     Network__Version version;
 
-    bootstrap_at_level(1);
+    world_reopen_at(1);
+    create_fixtures();
     run_at(1, "10.64.0.2");
     run_at(2, "10.64.0.3");
     report_at(2, STOPPED, "10.64.0.3");
     ck_assert_int_eq(map_version(w.txn, &version), 0);
     ck_assert_uint_eq(version.number, 0);
-    raise.level = 2;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
+    world_upgrade();
     ck_assert_uint_eq(member_count(), 1);
 }
 
@@ -124,7 +115,7 @@ TEST(a_repeated_host_report_does_not_change_the_map)
     scope(map_free) Network__Map *map = NULL;
     Network__Version version;
 
-    bootstrap_at_level(2);
+    create_fixtures();
     report_host(worker, 1, 0x0a400000);
     map = read_since(NULL);
     ck_assert_uint_eq(map_peer(map, id_of(1))->host->subnet, 0x0a400000);
@@ -148,7 +139,7 @@ TEST(a_subnet_is_one_workers_until_that_moves_or_is_removed)
     Command__DeregisterContainerInstance removal = COMMAND__DEREGISTER_CONTAINER_INSTANCE__INIT;
     uint64_t other;
 
-    bootstrap_at_level(2);
+    create_fixtures();
     other = register_worker(2, "default", 1, 1, 1);
     report_host(worker, 1, 0x0a400000);
     report_host(other, 1, 0x0a400000);
@@ -169,7 +160,7 @@ TEST(a_subnet_outside_the_task_range_or_misaligned_is_not_granted)
 {
     Network__Version version;
 
-    bootstrap_at_level(2);
+    create_fixtures();
     ck_assert_int_eq(map_version(w.txn, &version), 0);
     ck_assert_uint_gt(version.number, 0); /* So the first worker waits for its subnet, too. */
     report_host(worker, 1, 0xc0a80000);
@@ -184,7 +175,7 @@ TEST(a_version_of_another_history_gets_the_whole_map)
     scope(map_free) Network__Map *other = NULL;
     Network__Version version;
 
-    bootstrap_at_level(2);
+    create_fixtures();
     run_at(1, "10.64.0.2");
     ck_assert_int_eq(map_version(w.txn, &version), 0);
     same = read_since(&version);
@@ -203,7 +194,7 @@ TEST(changes_merge_into_the_whole_map)
     struct rng rng;
 
     rng_seed(&rng, 19);
-    bootstrap_at_level(2);
+    create_fixtures();
     for (unsigned step = 0; step < 300; step++) {
         unsigned other = 2 + (unsigned)rng_below(&rng, 5);
 
@@ -254,7 +245,6 @@ static uint64_t sum_of_members(const Network__Map *map)
 /* New leaders load their index while tasks come and go. The first task is from level 2. */
 TEST(a_part_follows_by_deltas_across_scopes_and_leaders)
 {
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
     scope(map_free) Network__Map *part = NULL;
     struct map_index index = {0};
     char address[CIDR_TEXT_BYTES];
@@ -262,10 +252,10 @@ TEST(a_part_follows_by_deltas_across_scopes_and_leaders)
     struct rng rng;
 
     rng_seed(&rng, 40);
-    bootstrap_at_level(2);
+    world_reopen_at(2);
+    create_fixtures();
     run_at(1, "10.64.0.2");
-    raise.level = MAP_PARTS_LEVEL;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
+    world_upgrade();
     for (unsigned step = 0; step < 300; step++) {
         scope(map_scope_free) Network__Scope *wanted = map_scope_new();
         scope(map_free) Network__Map *whole = NULL;
@@ -297,7 +287,7 @@ TEST(a_scope_widens_in_steps_and_never_by_a_key_that_is_too_large)
     scope(map_free) Network__Map *part = NULL;
     struct map_index index = {0};
 
-    bootstrap_at_level(MAP_PARTS_LEVEL);
+    create_fixtures();
     ck_assert_int_eq(map_index_update(&index, w.txn, 1), 0);
     map_scope_add(wanted, map_key(DEFAULT_GROUP_ID));
     for (uint32_t i = 0; i < 2; i++) {
@@ -362,7 +352,7 @@ TEST(cohorts_are_kept_in_the_order_of_their_attachments)
 /* A worker may report a different address later. */
 TEST(a_task_becomes_a_member_with_its_first_address_of_the_cluster)
 {
-    bootstrap_at_level(2);
+    create_fixtures();
     place_tasks(service, 1, 1, 1, worker);
     report_at(1, STATE__TASK_STATE__TASK_ACTIVATING, "");
     report_at(1, RUNNING, "10.64.0.2");
@@ -390,7 +380,7 @@ TEST(a_map_that_does_not_fit_the_other_tables_is_found)
     };
     struct key first, wrong;
 
-    bootstrap_at_level(2);
+    create_fixtures();
     run_at(1, "10.64.0.2");
     report_host(worker, 1, 0x0a400000);
     key_seq(&first, 1);

@@ -112,16 +112,9 @@ void __wrap_grpc_fail(struct grpc_call *call, enum grpc_status status, const cha
 
 static void set_up(void)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
     struct node_calls_config config;
 
     world_open();
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
-    settings.level = 2;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
     create_cluster("default");
     register_worker(1, "default", 1, 1, 1);
     register_worker(2, "default", 1, 1, 1);

@@ -1,4 +1,4 @@
-/* Tests of what limits the records of deleted ECS resources, at levels 3 and 4. */
+/* Tests of what limits the records of deleted ECS resources. */
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/purge.h"
 #include "server/api/ecs/tables.h"
@@ -17,23 +17,9 @@ static size_t keys_in(enum table table)
     return count;
 }
 
-static void raise_level(uint32_t level)
-{
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-
-    raise.level = level;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
-}
-
 static void set_up(void)
 {
-    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
-    State__Settings settings = STATE__SETTINGS__INIT;
-
     world_open();
-    settings.level = LEVEL_PURGE - 1;
-    bootstrap.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
     create_cluster("default");
     register_definition("web", 1, 4, 0);
 }
@@ -60,7 +46,6 @@ TEST(a_deleted_service_goes_after_its_time_and_its_successor_stays)
     scope(service_record_free) State__Service *found = NULL;
     uint64_t old, successor;
 
-    raise_level(LEVEL_PURGE);
     old = create_service("one", "web", 0, 1);
     delete_service("one", false);
     successor = create_service("one", "web", 0, 2);
@@ -78,7 +63,6 @@ TEST(a_service_waits_for_its_stopped_tasks_even_if_its_successor_goes_first)
     const uint64_t worker = register_worker(1, "default", 1024, 1024, 1);
     uint64_t service;
 
-    raise_level(LEVEL_PURGE);
     service = create_service("one", "web", 1, 1);
     place_tasks(service, 1, 1, 1, worker);
     report(worker, 1, STATE__TASK_STATE__TASK_STOPPED, w.now_ms, w.now_ms, "");
@@ -97,7 +81,6 @@ TEST(a_cluster_waits_for_the_record_of_a_removed_worker)
 {
     Command__DeregisterContainerInstance removal = COMMAND__DEREGISTER_CONTAINER_INSTANCE__INIT;
 
-    raise_level(LEVEL_PURGE);
     create_cluster("empty");
     register_worker(1, "default", 1024, 1024, 1);
     removal.worker = "w";
@@ -110,19 +93,6 @@ TEST(a_cluster_waits_for_the_record_of_a_removed_worker)
     ck_assert_int_eq(table_has(w.txn, &cluster_table, key_number(1)), 0);
 }
 
-TEST(records_deleted_at_an_earlier_level_stay)
-{
-    create_cluster("old");
-    delete_cluster("old");
-    create_service("gone", "web", 0, 1);
-    delete_service("gone", false);
-    raise_level(LEVEL_PURGE);
-    pass(1);
-    pass(2 * PURGE_AFTER_MS);
-    ck_assert_uint_eq(keys_in(TABLE_SERVICE), 1);
-    ck_assert_uint_eq(keys_in(TABLE_CLUSTER), 2);
-}
-
 /* ---- capacity providers and families */
 
 TEST(the_oldest_deleted_provider_makes_space_for_a_new_one)
@@ -132,6 +102,7 @@ TEST(the_oldest_deleted_provider_makes_space_for_a_new_one)
     Command__CreateCapacityProvider body = COMMAND__CREATE_CAPACITY_PROVIDER__INIT;
     State__CapacityProvider provider = STATE__CAPACITY_PROVIDER__INIT;
 
+    world_reopen_at(3);
     request.auto_scaling_group_provider = &group;
     body.request = provider.spec = &request;
     for (unsigned i = 0; i < LIMIT_PROVIDERS_ALL; i++) {
@@ -145,7 +116,7 @@ TEST(the_oldest_deleted_provider_makes_space_for_a_new_one)
     request.name = group.auto_scaling_group_arn = "first";
     APPLY(CREATE_CAPACITY_PROVIDER, create_capacity_provider, &body);
     ck_assert_ptr_nonnull(w.result->problem);
-    raise_level(4);
+    world_upgrade();
     APPLY(CREATE_CAPACITY_PROVIDER, create_capacity_provider, &body);
     ck_assert_done();
     ck_assert_int_eq(table_has(w.txn, &capacity_provider_table, key_text("p8")), TABLE_ABSENT);

@@ -84,9 +84,9 @@ static size_t listed_snapshots(void)
 
 static void set_up(void)
 {
-    open_cluster(3);
+    open_cluster();
     tag_digest = NULL;
-    join_worker(1, "us-east-1a", "0.3.0", "plain");
+    join_worker(1, "us-east-1a", "plain");
     change("CreateDBParameterGroup", GROUP ",'DBParameterGroupFamily':'postgres17'");
     change("CreateDBInstance", NEW "," DB "," GROUP);
     run_task();
@@ -173,13 +173,9 @@ TEST(mariadb_gets_no_fixed_option_under_another_name)
         "skip_loose_wsrep_on", "datad",           "General_Log_Fil", "plugin_di"};
     static const char *const accepted[] = {"general_log", "slow_query_log", "skip_name_resolve",
                                            "hot.key_buffer_size", "max_connection"};
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
 
     change("CreateDBParameterGroup",
            "'DBParameterGroupName':'maria','DBParameterGroupFamily':'mariadb10.11'");
-    ck_assert_str_eq(set_parameter("maria", "x.port"), ""); /* Managers of level 3 accept it. */
-    raise.level = 4;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
     for (int i = 0; i < ROWS(refused); i++)
         assert_has(set_parameter("maria", refused[i]), "cannot be set in Cais");
     for (int i = 0; i < ROWS(accepted); i++)
@@ -190,10 +186,10 @@ TEST(mariadb_gets_no_fixed_option_under_another_name)
 TEST(multi_az_counts_only_workers_that_could_take_over)
 {
     change("UpdateSettings", "'set':[{'name':'rds-file-system','value':'fs-1'}]");
-    join_worker(2, "us-east-1b", "0.3.0", "cais.efs.fs-1");
-    join_worker(3, "us-east-1c", "0.2.0", "cais.efs.fs-1");
+    join_worker(2, "us-east-1b", "cais.efs.fs-1");
+    join_worker(3, "us-east-1c", "plain");
     assert_has(call("CreateDBInstance", NEW ",'MultiAZ':true"), "two zones");
-    join_worker(4, "us-east-1c", "0.3.0", "cais.efs.fs-1");
+    join_worker(4, "us-east-1c", "cais.efs.fs-1");
     change("CreateDBInstance", NEW ",'MultiAZ':true");
     assert_has(call("ModifyDBInstance", DB ",'MultiAZ':true,'ApplyImmediately':true"),
                "has the data");
@@ -223,7 +219,7 @@ TEST(changes_reach_the_task_definition)
     change("ModifyDBParameterGroup", GROUP ",'Parameters':[{'ParameterName':'work_mem',"
                                            "'ParameterValue':'64','ApplyMethod':'immediate'}]");
     free(print_definition());
-    assert_has(buffer_text(&printed), "[\"serve\",\"--work_mem=64\"]");
+    assert_has(buffer_text(&printed), "[\"with_class\",\"serve\",\"--work_mem=64\"]");
     change("ResetDBParameterGroup", GROUP ",'ResetAllParameters':true");
     change("ModifyDBInstance",
            DB ",'EngineVersion':'17.2','DBInstanceClass':'db.r6g.large',"
@@ -231,7 +227,7 @@ TEST(changes_reach_the_task_definition)
               "'CloudwatchLogsExportConfiguration':{'EnableLogTypes':['postgresql']}");
     second = print_definition();
     ck_assert_str_ne(first, second);
-    assert_has(buffer_text(&printed), "[\"serve\"]");
+    assert_has(buffer_text(&printed), "[\"with_class\",\"serve\"]");
     assert_has(buffer_text(&printed), "agentVersion >= 0.3");
     assert_has(buffer_text(&printed), "library/postgres:17.2");
     assert_has(buffer_text(&printed), "\"memory\":16384");
@@ -243,17 +239,8 @@ TEST(changes_reach_the_task_definition)
     ck_assert_ptr_null(strstr(buffer_text(&printed), "/aws/rds/instance/db/postgresql"));
 }
 
-static void raise_level(void)
+static void create_another(void)
 {
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-
-    raise.level = 4;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
-}
-
-static void create_at_level_4(void)
-{
-    raise_level();
     subject = "new";
     change("CreateDBInstance", NEW);
     run_task();
@@ -274,25 +261,12 @@ static void assert_pinned(const char *digest)
     ck_assert_str_eq(revision->n_images ? revision->images[0]->digest : "", digest);
 }
 
-TEST(an_older_instance_gets_no_new_defaults)
-{
-    raise_level();
-    tag_digest = "sha256:1";
-    change("RebootDBInstance", DB);
-    run_task();
-    change("RebootDBInstance", DB);
-    assert_pinned("");
-    free(print_definition());
-    assert_has(buffer_text(&printed), "[\"serve\"]");
-    ck_assert_ptr_null(strstr(buffer_text(&printed), "\"cpu\":256"));
-}
-
 TEST(the_cpu_weight_follows_the_class)
 {
     static const char *const rows[][2] = {
         {"t3.small", "256"}, {"r6g.large", "256"}, {"m5.xlarge", "512"}, {"r5.24xlarge", "1024"}};
 
-    create_at_level_4();
+    create_another();
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         scope(text_free) char *weight = mem_format("\"cpu\":%s,", rows[i][1]);
         scope(text_free) char *members =
@@ -307,7 +281,7 @@ TEST(the_cpu_weight_follows_the_class)
 TEST(the_digest_changes_only_with_the_name_of_the_image)
 {
     tag_digest = "sha256:1";
-    create_at_level_4();
+    create_another();
     change("ModifyDBInstance", NEW_DB ",'RotateMasterUserPassword':true");
     assert_pinned("sha256:1");
     change("ModifyDBInstance", NEW_DB ",'EngineVersion':'17.2','ApplyImmediately':true");
@@ -325,7 +299,7 @@ TEST(the_digest_changes_only_with_the_name_of_the_image)
 TEST(a_restore_has_its_snapshots_digest_and_shows_its_age)
 {
     tag_digest = "sha256:1";
-    create_at_level_4();
+    create_another();
     allow_snapshots();
     change("CreateDBSnapshot", NEW_DB ",'DBSnapshotIdentifier':'s'");
     ck_assert(end_snapshot("abcd", ""));
@@ -628,7 +602,7 @@ TEST(only_a_worker_with_the_pool_can_report_an_erasure)
     Volume__Report erased = VOLUME__REPORT__INIT;
     scope(text_free) char *id = NULL, *members = NULL;
 
-    join_worker(2, "us-east-1b", "0.3.0", "cais.efs.pool");
+    join_worker(2, "us-east-1b", "cais.efs.pool");
     change("efs.CreateFileSystem", "'CreationToken':'t'");
     id = mem_format("%.*s", (int)EFS_POOLED_CHARS,
                     strstr(call("efs.DescribeFileSystems", ""), "fs-"));

@@ -1,5 +1,5 @@
 /* Tests that the parts of a DB instance are closed to the rights of other APIs. No controller runs,
- * so the administrator creates the parts, at the level of 0.3.0. */
+ * so the administrator creates the parts. */
 #include "server/api/operator/doctor/exposure.h"
 #include "server/manager/dispatch/secrets.h"
 #include "server/services/events/api/targets/rights.h"
@@ -215,7 +215,7 @@ TEST(a_restore_from_an_unknown_source_needs_the_right_on_all_instances)
         .request = "{'target_db_instance_identifier':'new','source_dbi_resource_id':'db-1',"
                    "'db_instance_class':'db.t3.micro','use_latest_restorable_time':true}"};
 
-    open_access_at(4);
+    open_empty_access();
     eve_may("{'Effect':'Allow','Action':'rds:Restore*','Resource':'*'}");
     expect_call(&restore, MODIFY("*"));
     eve_may(ALLOW_ALL);
@@ -242,7 +242,7 @@ TEST(only_the_start_of_a_secret_name_is_reserved)
 {
     scope(json_decref) json_t *response = NULL;
 
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
     response = call_as(&administrator, "secretsmanager:CreateSecret", "{'name':'rds!backups'}");
     ck_assert_str_eq(error_text(response), "Name must not start with rds!, which RDS uses.");
     call_ok_as(&administrator, "secretsmanager:CreateSecret", "{'name':'passwords!db-1'}");
@@ -309,7 +309,7 @@ static bool experiment_finds(struct txn *txn, const State__Settings *settings, c
     return candidates.count == 1;
 }
 
-static void expect_role(bool may_use_parts, bool finds_engine)
+static void expect_role(bool may_use_parts)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;
@@ -319,7 +319,7 @@ static void expect_role(bool may_use_parts, bool finds_engine)
     ck_assert(schedule_starts_engine(txn, settings) == may_use_parts);
     ck_assert(task_gets_password(txn, settings, "web") == may_use_parts);
     ck_assert(task_gets_password(txn, settings, NULL)); /* As the engine's own task. */
-    ck_assert(experiment_finds(txn, settings, "$engine") == finds_engine);
+    ck_assert(experiment_finds(txn, settings, "$engine") == may_use_parts);
     ck_assert(experiment_finds(txn, settings, "$task"));
 }
 
@@ -327,11 +327,9 @@ TEST(the_roles_of_schedules_tasks_and_experiments_need_that_right_too)
 {
     open_parts();
     role_may(NO_RDS);
-    expect_role(false, true); /* Apply must choose the same targets as 0.3.0. */
-    world_raise_level(4);
-    expect_role(false, false);
+    expect_role(false);
     role_may(ALLOW_ALL);
-    expect_role(true, true);
+    expect_role(true);
     close_access();
 }
 
@@ -385,7 +383,6 @@ TEST(doctor_names_the_services_whose_use_of_a_part_no_role_allows)
         serve("default", services[i].name, "mine");
     }
     expect_exposed("service password;service no-such-role;service files;service volume;");
-    world_raise_level(4);
     role_may(ALLOW_ALL);
     call_ok_as(&administrator, "ecs:DeleteService", "{'service':'files'}");
     /* The earlier deployment still counts. */

@@ -27,7 +27,7 @@ static Volume__SyncResponse *orders;
 static void drive(void)
 {
     for (size_t count = 1; count > 0;) {
-        struct db_plan plan = {w.txn, &settings, w.now_ms, .backup_secret = secret,
+        struct db_plan plan = {w.txn, &w.settings, w.now_ms, .backup_secret = secret,
                                .repository = repository};
 
         ck_assert_int_eq(db_plan_instances(&plan), 0);
@@ -158,18 +158,17 @@ static const char *restore_to(uint64_t time_ms)
 static const char *findings(void)
 {
     scope(inspection_free) Operator__Inspection *inspection = inspection_new("cluster");
-    const struct render render = {w.txn, &settings, .now_ms = w.now_ms};
+    const struct render render = {w.txn, &w.settings, .now_ms = w.now_ms};
 
     ck_assert_int_eq(db_inspect_archives(&render, inspection), 0);
     return inspection->n_findings > 0 ? print(&inspection->base) : "";
 }
 
-static void open_instance(uint32_t level, char *agent)
+static void open_instance(void)
 {
-    open_cluster(level);
-    settings.level = level;
+    open_cluster();
     w.now_ms = db_window_next_ms("12:00-13:00", 20000 * DB_DAY_MS);
-    join_worker(1, "us-east-1a", agent, "plain");
+    join_worker(1, "us-east-1a", "plain");
     allow_snapshots();
     change("CreateDBInstance", NEW "," DB ",'EngineVersion':'15.4','DBName':'shop',"
                                    "'BackupRetentionPeriod':2");
@@ -188,7 +187,7 @@ TEST(the_first_snapshot_follows_the_first_upload_and_counts_from_the_next)
 {
     uint64_t job_id, time_ms;
 
-    open_instance(4, "0.4.0");
+    open_instance();
     ck_assert_ptr_null(order_of(KIND(BACKUP)));
     ck_assert_str_ne(order_of(KIND(ARCHIVE))->secret_value, "");
     upload();
@@ -208,7 +207,7 @@ static char *diagnosed(void)
 {
     scope(diagnosis_free) struct diagnosis *diagnosis = diagnosis_new();
     scope(inspection_free) Operator__Inspection *inspection = inspection_new("cluster");
-    const struct render render = {w.txn, &settings, .now_ms = w.now_ms};
+    const struct render render = {w.txn, &w.settings, .now_ms = w.now_ms};
     json_auto_t *volumes = json_loads(call("ListVolumes", ""), 0, NULL), *found = NULL;
 
     ck_assert_uint_eq(json_array_size(json_object_get(volumes, "volumes")), 1);
@@ -230,7 +229,7 @@ static void assert_diagnosed(const char *part)
 
 TEST(the_doctor_judges_a_single_instance_by_its_automated_backups)
 {
-    open_instance(4, "0.4.0");
+    open_instance();
     assert_diagnosed("it has no automated snapshot yet");
     start_run();
     assert_diagnosed(NULL);
@@ -242,26 +241,10 @@ TEST(the_doctor_judges_a_single_instance_by_its_automated_backups)
 
 TEST(a_silent_worker_delays_the_first_snapshot_only_for_a_minute)
 {
-    open_instance(4, "0.4.0");
+    open_instance();
     w.now_ms += MINUTE_MS + 1000;
     drive();
     ck_assert_ptr_null(order_of(KIND(BACKUP))->plan->archive);
-}
-
-TEST(an_older_instance_begins_to_archive_without_a_restart, .rows = 2)
-{
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-
-    open_instance(3, _i ? "0.4.0" : "0.3.0");
-    ck_assert_ptr_null(order_of(KIND(ARCHIVE)));
-    save_snapshot();
-    settings.level = raise.level = 4;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
-    drive();
-    ck_assert_int_eq(order_of(KIND(ARCHIVE)) != NULL, _i);
-    if (_i)
-        start_run();
-    assert_status("available");
 }
 
 TEST(a_new_task_continues_from_the_last_mark_and_reports_of_the_old_one_are_ignored)
@@ -270,7 +253,7 @@ TEST(a_new_task_continues_from_the_last_mark_and_reports_of_the_old_one_are_igno
     scope(message_free) ProtobufCMessage *old = NULL;
     uint64_t time_ms;
 
-    open_instance(4, "0.4.0");
+    open_instance();
     start_run();
     time_ms = upload();
     old = message_copy(&order_of(KIND(ARCHIVE))->base);
@@ -287,7 +270,7 @@ TEST(only_times_between_a_snapshot_and_a_gap_are_restored)
 {
     uint64_t saved_ms, gap_ms, resumed_ms, end_ms;
 
-    open_instance(4, "0.4.0");
+    open_instance();
     start_run();
     saved_ms = w.now_ms;
     gap_ms = upload();
@@ -315,7 +298,7 @@ TEST(only_times_between_a_snapshot_and_a_gap_are_restored)
 
 TEST(the_whole_retention_period_can_be_restored_and_no_more)
 {
-    open_instance(4, "0.4.0");
+    open_instance();
     start_run();
     for (int hour = 0; hour < 5 * 24; hour++) {
         w.now_ms += 60 * MINUTE_MS;
@@ -336,7 +319,7 @@ TEST(failures_and_silence_are_shown)
     Volume__StepResult failure = VOLUME__STEP_RESULT__INIT;
     uint64_t time_ms;
 
-    open_instance(4, "0.4.0");
+    open_instance();
     start_run();
     time_ms = upload();
     failure.problem = "no route";
@@ -352,7 +335,7 @@ TEST(failures_and_silence_are_shown)
 
 TEST(another_repository_starts_another_archive_and_no_retention_ends_it)
 {
-    open_instance(4, "0.4.0");
+    open_instance();
     start_run();
     repository = "/elsewhere";
     drive();
@@ -382,7 +365,7 @@ static const struct {
 
 TEST(a_refused_restore_names_the_fix, .rows = sizeof refusals / sizeof *refusals)
 {
-    open_instance(4, "0.4.0");
+    open_instance();
     start_run();
     upload();
     change("CreateDBInstance", NEW ",'DBInstanceIdentifier':'mysql','Engine':'mysql'");
@@ -398,7 +381,7 @@ TEST(a_deleted_instance_is_restored_by_its_id_while_its_backups_are_kept)
     scope(text_free) char *members = NULL;
     uint64_t time_ms;
 
-    open_instance(4, "0.4.0");
+    open_instance();
     start_run();
     time_ms = upload();
     source = read_instance();
@@ -423,9 +406,9 @@ TEST(an_unknown_source_gives_its_settings_through_the_label)
 {
     Volume__StepResult result = VOLUME__STEP_RESULT__INIT;
 
-    open_cluster(settings.level = 4);
+    open_cluster();
     w.now_ms += DB_DAY_MS;
-    join_worker(1, "us-east-1a", "0.4.0", "plain");
+    join_worker(1, "us-east-1a", "plain");
     allow_snapshots();
     secret = "restic";
     change("secretsmanager.CreateSecret", "'Name':'restic','SecretString':'s'");
@@ -450,7 +433,7 @@ TEST(only_numbers_are_a_mark)
     static const char *const invalid[] = {"", "1 2", "1 2 x", "1 2 3; reboot", "0 1 1", "1  2 3"};
     struct archive_mark mark;
 
-    open_cluster(4);
+    open_cluster();
     for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++)
         ck_assert_msg(!archive_mark_parse(invalid[i], &mark), "%s", invalid[i]);
     ck_assert(archive_mark_parse("3 1 2 9 9", &mark));

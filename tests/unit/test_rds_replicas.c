@@ -101,12 +101,12 @@ static void join_zones(unsigned count)
     static char *const zones[] = {"us-east-1a", "us-east-1b", "us-east-1c"};
 
     for (unsigned i = 0; i < count; i++)
-        join_worker(i + 1, zones[i], "0.4.0", CHANNEL_ATTRIBUTE);
+        join_worker(i + 1, zones[i], CHANNEL_ATTRIBUTE);
 }
 
 static void set_up(void)
 {
-    open_cluster(4);
+    open_cluster();
     change("CreateDBParameterGroup", GROUP ",'DBParameterGroupFamily':'postgres17'");
 }
 
@@ -332,10 +332,10 @@ TEST(changes_that_would_break_replication_are_refused)
 TEST(three_zones_need_workers_with_a_channel)
 {
     join_zones(2);
-    join_worker(3, "us-east-1c", "0.3.0", "plain");
+    join_worker(3, "us-east-1c", "plain");
     assert_has(call("CreateDBInstance", MULTI_AZ), "there are 2 such zones");
     assert_has(call("CreateDBInstance", NEW ",'Engine':'mysql','MultiAZ':true"), "a file system");
-    join_worker(4, "us-east-1c", "0.4.0", CHANNEL_ATTRIBUTE);
+    join_worker(4, "us-east-1c", CHANNEL_ATTRIBUTE);
     change("CreateDBInstance",
            MULTI_AZ ",'DBInstanceIdentifier':'a-name-that-is-as-long-as-the-limit-of-sixty-three-"
                     "characters'");
@@ -416,7 +416,7 @@ TEST(naming_a_definition_needs_the_rights_to_run_it_and_to_change_the_instance)
 {
     static const char text[] = "{\"ResourceName\":\"" INSTANCE_ARN "\",\"Tags\":[{\"Key\":"
                                "\"cais:task-definition\",\"Value\":\"pg:1\"}]}";
-    struct access access = {operation_named("rds.AddTagsToResource"), .settings = &settings};
+    struct access access = {operation_named("rds.AddTagsToResource"), .settings = &w.settings};
     scope(message_free) ProtobufCMessage *request = NULL;
     scope(buffer_fini) struct buffer needs = {0};
     Command__Problem *problem = NULL;
@@ -451,10 +451,10 @@ TEST(an_instance_that_cannot_be_replicated_uses_the_fallback_file_system)
 {
     change("UpdateSettings", "'set':[{'name':'rds-fallback-file-system','value':'fs-1'}]");
     join_zones(2);
-    join_worker(4, "us-east-1a", "0.4.0", EFS_ANY_ATTRIBUTE);
-    join_worker(5, "us-east-1b", "0.4.0", EFS_ANY_ATTRIBUTE);
+    join_worker(4, "us-east-1a", EFS_ANY_ATTRIBUTE);
+    join_worker(5, "us-east-1b", EFS_ANY_ATTRIBUTE);
     ck_assert(!is_created_replicated("two-zones", MULTI_AZ));
-    join_worker(3, "us-east-1c", "0.4.0", CHANNEL_ATTRIBUTE);
+    join_worker(3, "us-east-1c", CHANNEL_ATTRIBUTE);
     ck_assert(is_created_replicated("three-zones", NEW ",'MultiAZ':true"));
     ck_assert(!is_created_replicated("mysql", NEW ",'Engine':'mysql','MultiAZ':true"));
     ck_assert(!is_created_replicated("old", NEW ",'EngineVersion':'12.22','MultiAZ':true"));

@@ -35,9 +35,9 @@ static void add_address(const char *zone, const char *name)
     change_record("UPSERT", zone, name, "A", "192.0.2.1");
 }
 
-static void open_domains(uint32_t level)
+static void open_domains(void)
 {
-    open_access_at(level);
+    open_empty_access();
     add_fixture(
         &(struct fixture){"ec2:CreateVpc", "{'cidr_block':'10.0.0.0/16'}", "one", "Vpc.VpcId"});
     add_fixture(
@@ -60,7 +60,7 @@ static void expect_zone(const char *name, const char *view, const char *variable
 
 TEST(a_child_zone_answers_while_its_parent_names_its_servers)
 {
-    open_domains(LEVEL_ZONE_DELEGATION);
+    open_domains();
     create_zone("child", "apps.p.test", "");
     create_zone("grandchild", "shop.apps.p.test", "");
     change_record("UPSERT", "$child", "shop.apps.p.test", "NS", "ns-1.shop.apps.p.test");
@@ -80,9 +80,10 @@ TEST(a_child_zone_answers_while_its_parent_names_its_servers)
 
 TEST(a_child_zone_of_an_earlier_level_needs_no_delegation)
 {
-    open_domains(LEVEL_ZONE_DELEGATION - 1);
+    world_level = 3;
+    open_domains();
     create_zone("child", "apps.p.test", "");
-    world_raise_level(LEVEL_ZONE_DELEGATION);
+    world_upgrade();
     call_ok_as(&administrator, "route53:UpdateHostedZoneComment", "{'id':'$child','comment':'c'}");
     expect_zone("shop.apps.p.test", NULL, "child");
     close_access();
@@ -91,7 +92,7 @@ TEST(a_child_zone_of_an_earlier_level_needs_no_delegation)
 /* Ids are random, so several names are tried. */
 TEST(bridge_tasks_get_the_oldest_private_zone_of_a_name)
 {
-    open_domains(LEVEL_ZONE_DELEGATION);
+    open_domains();
     for (int i = 0; i < 16; i++) {
         scope(text_free) char *name = mem_format("corp%d", i), *later = mem_format("later%d", i);
 
@@ -169,7 +170,7 @@ static const struct fixture town_fixtures[] = {
 
 TEST(hiding_records_needs_permission_to_change_them)
 {
-    open_domains(LEVEL_ZONE_DELEGATION);
+    open_domains();
     add_address("$parent", "*.wild.p.test");
     change_record("UPSERT", "$parent", "delegated.p.test", "NS", "ns.elsewhere.test");
     create_zone("split", "p.test", IN("one"));
@@ -188,7 +189,7 @@ TEST(hiding_records_needs_permission_to_change_them)
 
 TEST(a_right_to_some_names_covers_only_those)
 {
-    open_domains(LEVEL_ZONE_DELEGATION);
+    open_domains();
     add_address("$parent", "a.dev.apps.p.test");
     eve_may(CREATOR ",{'Effect':'Allow','Action':'" CHANGE "','Resource':'*','Condition':{"
                     "'ForAllValues:StringLike':{'" CHANGE
@@ -198,17 +199,9 @@ TEST(a_right_to_some_names_covers_only_those)
     close_access();
 }
 
-TEST(a_child_zone_that_would_answer_at_once_needs_that_right)
-{
-    open_domains(LEVEL_ZONE_DELEGATION - 1);
-    eve_may(CREATOR);
-    expect_claim(ZONE("apps.p.test", ""), CHANGE);
-    close_access();
-}
-
 TEST(a_zone_outlives_its_parent_and_yields_to_no_stranger)
 {
-    open_domains(LEVEL_ZONE_DELEGATION);
+    open_domains();
     create_zone("child", "apps.p.test", "");
     add_address("$child", "shop.apps.p.test");
     change_record("DELETE", "$parent", "shop.apps.p.test", "A", "192.0.2.1");

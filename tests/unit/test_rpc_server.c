@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "proto/level/level.h"
 #include "server/api/operator/tokens.h"
 #include "server/api/state/tables.h"
 #include "server/base/mem.h"
@@ -117,6 +118,8 @@ static void core_up(void)
         .raft_heartbeat_ms = 10,
         .worker_heartbeat_ms = NEVER_MS, /* A Pull with no updates outlasts every test. */
         .worker_lost_ms = 2 * NEVER_MS,
+        .levels = levels_known,
+        .highest_level = levels_known.highest,
         .seed = 1,
         .send = send_nowhere,
         .push = push,

@@ -5,6 +5,7 @@
 #include "server/policy/keys.h"
 #include "server/services/s3/api/api.h"
 #include "tests/unit/cases.h"
+#include "tests/unit/cluster_settings.h"
 
 #define A   "arn:aws:s3:::"
 #define HEX "0123456789abcdef"
@@ -39,10 +40,9 @@ static bool is_common(const char *key)
  * commas. */
 static void print_needs(const struct s3_request *request, struct buffer *out)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     struct access access = {.subject = request, .settings = &settings};
 
-    settings.account = (char *)"000000000000";
     s3_declare_needs(&access);
     for (const struct access_need *need = access.needs; need; need = need->next) {
         buffer_append_format(out, "%s%s %s", out->len ? ", " : "", need->action, need->resource);
@@ -151,13 +151,12 @@ TEST(a_request_needs_its_action_on_what_it_names, .rows = ROWS(requests))
 /* Each key that a policy may name has a value in some request. */
 TEST(conditions_know_the_headers)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     const struct http_request http = http_of("PUT", "/b-1/k?X-Amz-Signature=0", NULL);
     struct s3_request request = {0};
     struct s3_refusal refusal = {0};
     struct access access = {.subject = &request, .settings = &settings};
 
-    settings.account = (char *)"000000000000";
     ck_assert_int_eq(s3_read(&http, &request, &refusal), 0);
     for (size_t i = 0; i < S3_KEY_HEADERS; i++)
         request.key_header_values[i] = mem_string("x");

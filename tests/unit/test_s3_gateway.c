@@ -36,7 +36,7 @@ static void open_gateway(void)
     ck_assert_ptr_null(try_store(url, KEYS, &operators_store));
     world_settings.states[component_index(&s3_component)] = operators_store;
     s3_store_set_kind(operators_store, S3_STORE_OTHER);
-    open_access_at(LEVEL_STRICT_POLICIES);
+    open_empty_access();
 }
 
 static void close_gateway(void)

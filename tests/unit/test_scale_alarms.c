@@ -49,7 +49,6 @@ static void end_deployment(void)
 static void set_up(void)
 {
     world_open();
-    bootstrap(2);
     create_cluster("default");
     register_definition("web", 512, 100, 0);
     service = create_service("web", "web", 2, 1);
@@ -108,12 +107,10 @@ static void put_steps(const char *name, const char *kind, int small, int large, 
 
 static char *policy_arn(const char *name)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     State__Scaling *scaling;
     char *arn = NULL;
 
-    settings.region = "us-east-1";
-    settings.account = "1";
     ck_assert_int_eq(table_get(w.txn, &scaling_table, key_number(service), &scaling), 0);
     for (size_t i = 0; i < scaling->n_policies; i++)
         if (strcmp(scaling->policies[i]->name, name) == 0)
@@ -411,9 +408,16 @@ static void assert_no_space(void)
                       "There are already 5000 alarms, and the limit is 5000.");
 }
 
-TEST(from_level_3_a_policy_needs_space_only_for_its_missing_alarms)
+static void set_up_level_2(void)
 {
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
+    world_level = 2;
+    set_up();
+}
+
+CASE("level 2", .set_up = set_up_level_2, .tear_down = tear_down);
+
+TEST(from_level_3_a_policy_needs_space_only_for_its_missing_alarms, .in = "level 2")
+{
     scope(text_free) char *low = NULL;
 
     put_tracking(10, false);
@@ -422,9 +426,7 @@ TEST(from_level_3_a_policy_needs_space_only_for_its_missing_alarms)
     try_put_tracking(20, false);
     assert_no_space(); /* As in 0.2.0. */
 
-    raise.level = 3;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
-    ck_assert_done();
+    world_upgrade();
     put_tracking(20, false);
     delete_alarm(low);
     put_tracking(30, false);
@@ -434,15 +436,12 @@ TEST(from_level_3_a_policy_needs_space_only_for_its_missing_alarms)
     assert_no_space(); /* And the high alarm is unchanged, as APPLY() checks. */
 }
 
-TEST(from_level_3_a_policy_that_is_refused_for_its_second_alarm_does_not_put_the_first)
+TEST(a_policy_that_is_refused_for_its_second_alarm_does_not_put_the_first)
 {
     Cloudwatch__PutCompositeAlarmRequest composite = CLOUDWATCH__PUT_COMPOSITE_ALARM_REQUEST__INIT;
     Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
     scope(text_free) char *low = NULL, *expected = NULL;
 
-    raise.level = 3;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
     put_tracking(10, false);
     low = own_alarm(false);
     delete_alarm(low);

@@ -74,7 +74,6 @@ static void end_deployment(void)
 static void set_up(void)
 {
     world_open();
-    bootstrap(2);
     create_cluster("default");
     register_definition("web", 512, 100, 0);
     worker = register_worker(1, "", 65536, 65536, 1);

@@ -102,7 +102,6 @@ static void set_up(void)
 static void set_up_balanced(void)
 {
     world_open();
-    bootstrap(2);
     create_cluster("default");
     add_group(WEB_SEQ, "web", NULL, NULL, 1);
     define("web", NULL);
@@ -354,7 +353,7 @@ TEST(a_service_of_two_groups_follows_the_requests_to_both, .in = "scale_look_bal
     fill_balancer(&balancer, WEB_ARN);
     advanced.alternate_target_group_arn = GROUP("other", "0000000000000003");
     advanced.production_listener_rule =
-        "arn:aws:elasticloadbalancing:us-east-1:1:listener-rule/app/"
+        "arn:aws:elasticloadbalancing:us-east-1:000000000000:listener-rule/app/"
         "lb/00000000000000ff/0000000000000001/1000000000000000";
     balancer.advanced_configuration = &advanced;
     strategy.has_strategy = true;

@@ -98,8 +98,6 @@ static char *document_of(int index)
 
 TEST(a_role_must_name_a_customer_of_a_shared_issuer)
 {
-    for (uint32_t level = 1; level <= 3; level++)
-        world_raise_level(level);
     run_step(&(struct step){"CreateRole",
                             .body = "{'RoleName':'old','AssumeRolePolicyDocument':'" TRUST "'}"});
     for (int i = 0; i < ROWS(cases); i++) {

@@ -378,7 +378,6 @@ static void expect_delivered(const char *subject, const char *message)
 
 TEST(each_entry_of_a_batch_is_delivered_with_its_subject_and_structure)
 {
-    world_raise_level(2);
     json_decref(sqs("CreateQueue",
                     "{\"QueueName\":\"q\",\"Attributes\":{\"Policy\":\"{"
                     "\\\"Version\\\":\\\"2012-10-17\\\",\\\"Statement\\\":{"

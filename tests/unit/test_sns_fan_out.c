@@ -43,9 +43,9 @@ static void subscribe(int number, const char *attributes)
                                 number, attributes));
 }
 
-static void open_at(uint32_t level, const char *attributes)
+static void open_topic(const char *attributes)
 {
-    queues_open_at(level);
+    world_open();
     sns("CreateTopic", mem_string("'Name':'t'"));
     for (int i = 0; i < QUEUES; i++)
         subscribe(i, attributes);
@@ -105,7 +105,7 @@ static void expect_in_each_queue(const char *count)
 
 TEST(a_small_message_is_in_all_queues_at_once)
 {
-    open_at(3, "");
+    open_topic("");
     publish(1000);
     ck_assert_int_eq(finish(0), 0);
     expect_in_each_queue("1");
@@ -113,7 +113,7 @@ TEST(a_small_message_is_in_all_queues_at_once)
 
 TEST(large_messages_reach_each_queue_once_in_steps)
 {
-    open_at(3, "");
+    open_topic("");
     publish(LARGE);
     ck_assert_uint_le(delivered(), 10);
     publish(LARGE);
@@ -123,7 +123,7 @@ TEST(large_messages_reach_each_queue_once_in_steps)
 
 TEST(the_messages_of_a_batch_share_the_work_of_one_command)
 {
-    open_at(3, "");
+    open_topic("");
     sns("PublishBatch", mem_format(TOPIC ",'PublishBatchRequestEntries':[{'Id':'a','Message':"
                                          "'%0*d'},{'Id':'b','Message':'%0*d'}]",
                                    LARGE / 2, 0, LARGE / 2, 0));
@@ -132,9 +132,10 @@ TEST(the_messages_of_a_batch_share_the_work_of_one_command)
     expect_in_each_queue("2");
 }
 
-TEST(beside_managers_of_level_2_all_is_done_at_once)
+TEST(at_level_2_all_is_done_at_once)
 {
-    open_at(2, "");
+    world_level = 2;
+    open_topic("");
     publish(LARGE);
     ck_assert_int_eq(finish(0), 0);
     expect_in_each_queue("1");
@@ -154,7 +155,7 @@ static void publish_numbers(void)
 
 TEST(costly_filter_policies_are_matched_by_the_leader)
 {
-    open_at(3, WANTS("1,2,3,10"));
+    open_topic(WANTS("1,2,3,10"));
     for (int i = QUEUES; i < QUEUES + 5; i++)
         subscribe(i, WANTS("1,2,3,4"));
     publish_numbers();
@@ -167,7 +168,7 @@ TEST(costly_filter_policies_are_matched_by_the_leader)
 
 TEST(a_parked_message_holds_up_no_other_and_goes_with_its_topic)
 {
-    open_at(3, WANTS("1,2,3,10"));
+    open_topic(WANTS("1,2,3,10"));
     publish_numbers();
     sns("Publish", mem_string(TOPIC ",'Message':'{\\'n\\':1}'"));
     expect_in_each_queue("1");
@@ -177,7 +178,7 @@ TEST(a_parked_message_holds_up_no_other_and_goes_with_its_topic)
 
 TEST(a_later_subscription_does_not_get_a_message_that_waits)
 {
-    open_at(3, "");
+    open_topic("");
     publish(LARGE);
     for (int i = QUEUES; i < 2 * QUEUES; i++)
         subscribe(i, "");
@@ -188,7 +189,7 @@ TEST(a_later_subscription_does_not_get_a_message_that_waits)
 
 TEST(a_message_that_waits_goes_with_its_topic)
 {
-    open_at(3, "");
+    open_topic("");
     publish(LARGE);
     sns("DeleteTopic", mem_string(TOPIC));
     sns("CreateTopic", mem_string("'Name':'t'"));
@@ -201,7 +202,7 @@ TEST(the_leader_cannot_end_a_message_that_is_for_queues)
     Command__EndDeliveries end = COMMAND__END_DELIVERIES__INIT;
     Command__ChangeTopic body = COMMAND__CHANGE_TOPIC__INIT;
 
-    open_at(3, "");
+    open_topic("");
     publish(LARGE);
     end.messages = &(uint64_t){QUEUES + 1};
     end.n_messages = 1;

@@ -131,16 +131,10 @@ static void report_deliveries(void)
 
 static void open_topic(void)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap bootstrap = COMMAND__BOOTSTRAP__INIT;
     Sns__CreateTopicRequest request = SNS__CREATE_TOPIC_REQUEST__INIT;
     Command__ChangeTopic body = COMMAND__CHANGE_TOPIC__INIT;
 
     world_open();
-    settings.region = (char *)"us-east-1";
-    settings.account = (char *)"000000000000";
-    bootstrap.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &bootstrap);
     request.name = (char *)"web";
     body.request_case = COMMAND__CHANGE_TOPIC__REQUEST_CREATE_TOPIC;
     body.create_topic = &request;
@@ -355,15 +349,12 @@ TEST(expired_messages_are_given_up)
     ck_assert_uint_eq(messages_left(), 0);
 }
 
-static void raise_alarm(uint32_t level)
+static void raise_alarm(void)
 {
     Cloudwatch__PutCompositeAlarmRequest request = CLOUDWATCH__PUT_COMPOSITE_ALARM_REQUEST__INIT;
     Command__ChangeAlarm body = COMMAND__CHANGE_ALARM__INIT;
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
     char *topic = (char *)TOPIC;
 
-    for (raise.level = 1; raise.level <= level; raise.level++)
-        APPLY(RAISE_LEVEL, raise_level, &raise);
     request.alarm_name = (char *)"down";
     request.alarm_rule = (char *)"TRUE";
     request.alarm_actions = &topic;
@@ -385,16 +376,15 @@ static unsigned history_count(const char *text)
     return count;
 }
 
-/* One subscription got the message, one has failed, and one was never tried. The row is the level.
- */
-TEST(an_alarms_history_has_each_expired_delivery_once, .first_row = 2, .rows = 4)
+/* One subscription got the message, one has failed, and one was never tried. */
+TEST(an_alarms_history_has_each_expired_delivery_once)
 {
     struct delivery delivery;
 
     subscribe("a", NULL);
     subscribe("b", NULL);
     subscribe("c", NULL);
-    raise_alarm((uint32_t)_i);
+    raise_alarm();
     scan_outbox();
     ck_assert_str_ne(next(&delivery), "");
     outbox_ended(outbox, &delivery, SENT_DONE, now_ms);
@@ -405,7 +395,7 @@ TEST(an_alarms_history_has_each_expired_delivery_once, .first_row = 2, .rows = 4
     scan_outbox();
     report_deliveries();
     ck_assert_uint_eq(messages_left(), 0);
-    ck_assert_uint_eq(history_count("the message has expired"), _i == 3 ? 2 : 0);
+    ck_assert_uint_eq(history_count("the message has expired"), 2);
 }
 
 TEST(a_topic_may_have_its_share_of_waiting_messages)
@@ -475,10 +465,8 @@ static const struct {
     mode_t mode;
     const char *error;
 } logins[] = {
-    {"user:password\n", 0600, NULL},
-    {"user:password\n", 0640, "accessible to others"},
-    {"password\n", 0600, "USER:PASSWORD"},
-    {"\xff\xfeu", 0600, "the file is UTF-16"},
+    {"user:password\n", 0600, NULL},       {"user:password\n", 0640, "accessible to others"},
+    {"password\n", 0600, "USER:PASSWORD"}, {"\xff\xfeu", 0600, "the file is UTF-16"},
     {"", 0600, "cannot be read"},
 };
 

@@ -22,7 +22,6 @@ static void set_up(void)
     struct metrics_config config = {.manager_dir = dir, .max_bytes = 64 << 20};
 
     world_open();
-    bootstrap(2);
     w.now_ms = ((uint64_t)time(NULL) / 60 - 30) * MINUTE_MS;
     strcpy(dir + strlen(dir) - 6, "XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(dir));

@@ -27,12 +27,6 @@ static bool count_frame(const Peer__PeerFrame *frame)
     return false;
 }
 
-static void configure_levels(struct core_config *config)
-{
-    config->levels = levels_known;
-    config->highest_level = levels_known.highest;
-}
-
 static void create_queue(struct server *server)
 {
     Sqs__CreateQueueRequest request = SQS__CREATE_QUEUE_REQUEST__INIT;
@@ -43,15 +37,8 @@ static void create_queue(struct server *server)
 
 static void set_up_queue(void)
 {
-    Peer__Hello hello = PEER__HELLO__INIT;
-
-    world_configures = configure_levels;
     world_loses = count_frame;
     set_up();
-    hello.highest_level = levels_known.highest;
-    for (size_t i = 0; i < CORES; i++)
-        for (size_t j = 0; j < CORES; j++)
-            core_peer_hello(servers[i].core, ids[j], &hello);
     run(200);
     create_queue(leader());
     run(200);

@@ -66,21 +66,15 @@ static size_t records(void)
     return count;
 }
 
-static void set_up_at_level(uint32_t level)
+static void create_fixtures(void)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
-
-    settings.region = "us-east-1";
-    settings.level = level;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
     cursor = 0;
     worker = register_worker(1, "", 1 << 20, 1 << 20, 1);
     register_definition("web", 1, 1, 0);
     service = create_service("web", "web:1", 1, 1);
-    ck_assert_recorded(
-        level < 2 ? "" : ID_1 " status 0 connected;SERVICE_DEPLOYMENT_IN_PROGRESS " FIRST ";");
+    ck_assert_recorded(w.settings.level < 2 ? ""
+                                            : ID_1
+                           " status 0 connected;SERVICE_DEPLOYMENT_IN_PROGRESS " FIRST ";");
 }
 
 /* Takes ownership of `message`, which may be NULL. */
@@ -116,13 +110,11 @@ static void drain(void)
 
 TEST(nothing_is_kept_before_level_2)
 {
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-
-    set_up_at_level(1);
+    world_reopen_at(1);
+    create_fixtures();
     place_tasks(service, 1, 7, 1, worker);
     ck_assert_uint_eq(records(), 0);
-    raise.level = 2;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
+    world_upgrade();
     report(worker, 7, RUNNING, w.now_ms, 0, "");
     ck_assert_recorded(ID_7 " RUNNING v2;");
 }
@@ -131,7 +123,7 @@ TEST(a_task_s_states_outlive_its_record)
 {
     uint64_t seq;
 
-    set_up_at_level(2);
+    create_fixtures();
     place_tasks(service, 1, 7, 1, worker);
     report(worker, 7, RUNNING, w.now_ms, 0, "");
     stop_task(ID_7, "enough");
@@ -144,7 +136,7 @@ TEST(a_task_s_states_outlive_its_record)
 
 TEST(an_instance_is_noted_when_its_status_or_connection_changes)
 {
-    set_up_at_level(2);
+    create_fixtures();
     register_worker(1, "", 1 << 20, 1 << 20, 2);
     ck_assert_recorded("");
     drain();
@@ -159,7 +151,7 @@ TEST(an_instance_is_noted_when_its_status_or_connection_changes)
 
 TEST(services_and_deployments_are_noted_by_ecs_s_names)
 {
-    set_up_at_level(2);
+    create_fixtures();
     note(0, false, event_unplaced("web", &(struct place_result){.reason = PLACE_NO_WORKERS}));
     note(0, false, event_stuck("web"));
     ck_assert_recorded("SERVICE_TASK_PLACEMENT_FAILURE;");
@@ -180,7 +172,7 @@ TEST(a_service_whose_tasks_do_not_start_is_noted_once)
     scope(buffer_fini) struct buffer text = {0};
     uint64_t lost;
 
-    set_up_at_level(2);
+    create_fixtures();
     for (unsigned task = 1; task <= 5; task++) {
         place_tasks(service, 1, task, 1, worker);
         report(worker, task, STOPPED, 0, w.now_ms, "no such image");
@@ -198,7 +190,7 @@ TEST(a_deployment_that_fails_is_followed_by_the_one_that_it_goes_back_to)
     scope(buffer_fini) struct buffer text = {0};
     uint64_t lost;
 
-    set_up_at_level(2);
+    create_fixtures();
     note(1, true, NULL);
     breaker.has_enable = breaker.enable = breaker.has_rollback = breaker.rollback = true;
     configuration.deployment_circuit_breaker = &breaker;
@@ -222,7 +214,7 @@ TEST(a_command_writes_one_record_or_none)
 {
     size_t before;
 
-    set_up_at_level(2);
+    create_fixtures();
     before = records();
     create_cluster("other");
     update_service("web", 100, NULL, false);
@@ -251,7 +243,7 @@ TEST(the_oldest_go_first_and_a_late_reader_learns_how_many)
     struct span all = {0}, page = {.max_count = 3}, none = {0};
     uint64_t lost;
 
-    set_up_at_level(2);
+    create_fixtures();
     place_tasks(service, 1, 1, 26500, worker);
     lose_worker(worker);
     ck_assert_uint_eq(last(), 2 + 26500 + 1 + 26500);
@@ -277,7 +269,7 @@ TEST(a_record_that_is_cut_or_missing_is_found)
     struct bytes value;
     struct key key;
 
-    set_up_at_level(2);
+    create_fixtures();
     drain();
     key_seq(&key, 2);
     ck_assert_int_eq(txn_get(w.txn, TABLE_STATE_CHANGE, key_bytes(&key), &value), 0);

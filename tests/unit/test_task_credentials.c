@@ -108,16 +108,6 @@ static void on_call(void *context, struct grpc_call *call, const char *path, str
         task_credentials_handle(&handle, w.env, call, message);
 }
 
-static void put_settings(void)
-{
-    State__Settings settings = STATE__SETTINGS__INIT;
-
-    settings.region = "us-east-1";
-    settings.account = "000000000000";
-    settings.ca_key = (ProtobufCBinaryData){3, (uint8_t *)"key"};
-    ck_assert_int_eq(table_put_settings(w.txn, &settings), 0);
-}
-
 static void put_role(const char *trust)
 {
     State__Identity role = STATE__IDENTITY__INIT;
@@ -146,15 +136,16 @@ static void set_task_role(unsigned task, const char *arn)
 /* Worker 1 has tasks 7 and 8, and 7 has a role. */
 static void fill_tables(void)
 {
+    State__Settings settings = current_settings();
     uint64_t service, machine;
 
-    world_open();
+    settings.ca_key = (ProtobufCBinaryData){3, (uint8_t *)"key"};
+    world_open_with(settings);
     create_cluster("default");
     register_definition("web", 128, 128, 0);
     machine = register_worker(1, "default", 4096, 4096, 1);
     service = create_service("web", "web", 2, 1);
     place_tasks(service, 1, 7, 2, machine);
-    put_settings();
     put_role(TRUST("ecs-tasks.amazonaws.com"));
     set_task_role(7, "arn:aws:iam::000000000000:role/web");
 }

@@ -22,28 +22,13 @@ static size_t keys_in(enum table table)
 
 static void start_at_level(uint32_t level)
 {
-    Command__Bootstrap body = COMMAND__BOOTSTRAP__INIT;
-    State__Settings settings = STATE__SETTINGS__INIT;
-
-    world_close();
-    world_open();
+    world_reopen_at(level);
     placed = 0;
-    settings.level = level;
-    body.settings = &settings;
-    APPLY(BOOTSTRAP, bootstrap, &body);
     for (unsigned i = 1; i <= WORKERS; i++)
         register_worker(i, "", CAPACITY, CAPACITY, 1);
     register_definition("web", 1, 4, 0);
     create_service("one", "web", 1000, 1);
     create_service("two", "web", 1000, 2);
-}
-
-static void raise_to(uint32_t level)
-{
-    Command__RaiseLevel body = COMMAND__RAISE_LEVEL__INIT;
-
-    body.level = level;
-    APPLY(RAISE_LEVEL, raise_level, &body);
 }
 
 static void migrate_one_step(void)
@@ -77,7 +62,7 @@ static void tag(unsigned id)
 
 TEST(tasks_that_are_placed_together_share_a_record_and_bitmaps)
 {
-    start_at_level(3);
+    start_at_level(CURRENT_LEVEL);
     place(1, 1, 1);
     ck_assert_uint_eq(keys_in(TABLE_TASK_GROUP), 0);
     place(1, 126, 2);
@@ -86,7 +71,7 @@ TEST(tasks_that_are_placed_together_share_a_record_and_bitmaps)
     ck_assert_uint_eq(keys_in(TABLE_TASK_OF_CLUSTER), 0);
 }
 
-TEST(nothing_is_compact_while_older_managers_may_read_it)
+TEST(nothing_is_compact_at_level_2)
 {
     start_at_level(2);
     place(1, 5, 1);
@@ -98,7 +83,7 @@ TEST(nothing_is_compact_while_older_managers_may_read_it)
 
 TEST(a_group_is_removed_with_its_last_reference)
 {
-    start_at_level(3);
+    start_at_level(CURRENT_LEVEL);
     place(1, 3, 1);
     tag(2);
     for (unsigned id = 1; id <= 3; id++) {
@@ -120,7 +105,7 @@ TEST(a_lost_or_extra_key_is_found, .rows = 6)
     struct bytes first, last;
     struct key key = {0};
 
-    start_at_level(3);
+    start_at_level(CURRENT_LEVEL);
     place(1, 3, 1);
     ck_assert_int_eq(txn_bounds(w.txn, table, &first, &last), 0);
     key_add(&key, last.base, last.len);
@@ -225,7 +210,7 @@ static void change_three_tasks(unsigned id)
     tag(id + 2);
 }
 
-static void run_history(uint32_t level, struct buffer *out)
+static void run_history(bool upgrades, struct buffer *out)
 {
     struct rng rng;
 
@@ -234,7 +219,10 @@ static void run_history(uint32_t level, struct buffer *out)
     while (placed < 1100)
         place_at_random(&rng);
     change_three_tasks(1000);
-    raise_to(level);
+    if (upgrades)
+        world_upgrade();
+    else
+        w.index++; /* Tasks record the index of their commands. */
     for (unsigned step = 0; step < 4; step++) {
         size_t flat;
 
@@ -255,8 +243,8 @@ TEST(reads_are_the_same_at_every_step_of_the_migration)
 {
     scope(buffer_fini) struct buffer flat = {0}, migrated = {0};
 
-    run_history(2, &flat);
-    run_history(3, &migrated);
+    run_history(false, &flat);
+    run_history(true, &migrated);
     ck_assert(buffer_equals(&flat, &migrated));
     ck_assert_uint_eq(keys_in(TABLE_TASK_OF_CLUSTER), 0);
     ck_assert_uint_eq(keys_in(TABLE_QUEUE_TIMER), 0);

@@ -173,7 +173,7 @@ TEST(there_are_only_so_many)
 
 TEST(a_generated_token_parses_and_matches_its_digest)
 {
-    State__Settings settings = STATE__SETTINGS__INIT;
+    State__Settings settings = current_settings();
     char secret[TOKEN_SECRET_TEXT], digest[TOKEN_DIGEST_TEXT], again[TOKEN_DIGEST_TEXT], id_text[9];
     uint8_t bytes[TOKEN_DIGEST_BYTES];
     struct token token;

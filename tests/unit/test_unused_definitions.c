@@ -4,13 +4,6 @@
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
 
-static void set_up(void)
-{
-    open_cluster();
-    world_raise_level(2);
-    world_raise_level(3);
-}
-
 static void delete_web(unsigned revision)
 {
     json_decref(ecs_ok("DeregisterTaskDefinition", "{\"taskDefinition\":\"web:%u\"}", revision));
@@ -137,4 +130,4 @@ TEST(a_task_set_keeps_its_revision)
     ck_assert_uint_eq(pass(), 0);
 }
 
-SUITE(.set_up = set_up, .tear_down = tear_down);
+SUITE(.set_up = open_cluster, .tear_down = tear_down);

@@ -55,15 +55,9 @@ TEST(a_backup_has_a_time_limit_that_grows_with_its_volume, .rows = 2)
     ck_assert_contains(data()->backup_problem, gib ? "within 112 hours" : "within 12 hours");
 }
 
-/* Below level 4, a report with that time would be refused, and the restore would never end. */
-TEST(workers_are_asked_for_a_snapshots_time_only_from_level_4_on)
+TEST(a_restore_asks_the_worker_for_the_snapshots_time)
 {
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-
     call("RestoreVolume", "{'name':'data','worker':'w1','replace':true," PLAN "}");
-    ck_assert(!order_of(W1)->wants_snapshot_time);
-    raise.level = 4;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
     ck_assert(order_of(W1)->wants_snapshot_time);
 }
 

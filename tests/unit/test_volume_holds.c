@@ -3,12 +3,11 @@
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/inventory.h"
 #include "server/api/volumes/waits.h"
-#include "server/manager/features/volumes/older_agents.h"
 #include "tests/unit/volume_job_world.h"
 
 #define RUNNING STATE__TASK_STATE__TASK_RUNNING
 #define STOPPED STATE__TASK_STATE__TASK_STOPPED
-#define ARN     "arn:aws:ecs:us-east-1:1:service/default/"
+#define ARN     "arn:aws:ecs:us-east-1:000000000000:service/default/"
 
 enum { NO_MEMBER = -1 };
 
@@ -169,45 +168,6 @@ TEST(managed_scaling_keeps_a_held_volume_that_is_shared)
     ck_assert(is_idle(W1));
 }
 
-/* Return the number of reports. */
-static size_t scan_older_agents(uint64_t *done_seq, bool are_lost)
-{
-    struct volume_reports reports = {0};
-    Command__ChangeVolume body = COMMAND__CHANGE_VOLUME__INIT;
-
-    ck_assert_int_eq(older_agents_scan(w.txn, done_seq, &reports), 0);
-    for (size_t i = 0; i < reports.count; i++) {
-        body.request_case = COMMAND__CHANGE_VOLUME__REQUEST_REPORT;
-        body.report = reports.items[i];
-        if (!are_lost)
-            APPLY(CHANGE_VOLUME, change_volume, &body);
-        message_free(&body.report->base);
-    }
-    return reports.count;
-}
-
-TEST(a_task_from_before_level_3_is_held_on_an_older_agent)
-{
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-    uint64_t done_seq = 0;
-
-    world_close();
-    world_open();
-    bootstrap(LEVEL_VOLUMES - 1);
-    join(W1, "a", "0.2.0", "");
-    join(W2, "b", "0.2.0", "");
-    add_service("db", SHARED("data"), MOUNT("data"), 1, W1);
-    ck_assert_uint_eq(scan_older_agents(&done_seq, false), 0);
-    raise.level = LEVEL_VOLUMES;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
-    ck_assert_uint_eq(scan_older_agents(&done_seq, true), 1);
-    ck_assert_uint_eq(scan_older_agents(&done_seq, false), 1);
-    ck_assert_uint_eq(scan_older_agents(&done_seq, false), 0);
-    ck_assert_uint_eq(done_seq, W2);
-    ck_assert_copies("w1:present");
-    ck_assert(!place("db", 2, W2, NO_MEMBER)); /* Also while its predecessor runs. */
-}
-
 TEST(a_wait_names_the_cluster_in_its_command)
 {
     State__Service service = STATE__SERVICE__INIT;
@@ -218,7 +178,7 @@ TEST(a_wait_names_the_cluster_in_its_command)
     service.cluster_seq = create_cluster("shop");
     wait.worker_seq = W1;
     wait.volume = "data";
-    ck_assert_int_eq(wait_text(w.txn, &service, &wait, LEVEL_VOLUMES, &text), 0);
+    ck_assert_int_eq(wait_text(w.txn, &service, &wait, false, &text), 0);
     ck_assert_contains(text, "waits for worker w1, which has the volume data and is lost");
     ck_assert_contains(text, "`cais volumes restore data --cluster shop`");
 }
@@ -257,24 +217,23 @@ static char *event_of_wait(void)
     return message;
 }
 
-/* Managers of the last release store the same event. */
 TEST(below_level_4_only_the_event_advises_a_restore_without_a_backup)
 {
-    scope(text_free) char *event = event_of_wait();
+    scope(text_free) char *event = NULL;
 
+    world_close();
+    world_level = 3;
+    job_world_open();
+    event = event_of_wait();
     ck_assert_contains(event, "If it is gone for good, run `cais volumes restore data`.");
     ck_assert_contains(read_json("ListWaits", "{}"), "`cais volumes remove data --worker w1`");
     ck_assert_lacks(read_json("ListWaits", "{}"), "restore");
 }
 
-TEST(from_level_4_the_event_advises_no_restore_without_a_backup)
+TEST(the_event_advises_no_restore_without_a_backup)
 {
-    Command__RaiseLevel raise = COMMAND__RAISE_LEVEL__INIT;
-    scope(text_free) char *event = NULL;
+    scope(text_free) char *event = event_of_wait();
 
-    raise.level = LEVEL_EXACT_WAITS;
-    APPLY(RAISE_LEVEL, raise_level, &raise);
-    event = event_of_wait();
     ck_assert_contains(event, "`cais volumes remove data --worker w1`");
     ck_assert_lacks(event, "restore");
 }
@@ -304,14 +263,6 @@ TEST(the_waits_of_an_unknown_service_or_cluster_are_refused)
 {
     ck_assert_contains(read_json("ListWaits", "{'service':'web'}"), "there is no service 'web'");
     ck_assert_contains(read_json("ListWaits", "{'cluster':'shop'}"), "there is no cluster 'shop'");
-}
-
-TEST(volumes_are_not_listed_below_their_level)
-{
-    world_close();
-    world_open();
-    bootstrap(LEVEL_VOLUMES - 1);
-    ck_assert_contains(read_json("ListVolumes", "{}"), "tracked from level 3 on");
 }
 
 /* ---- Fargate */

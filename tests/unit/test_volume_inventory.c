@@ -220,9 +220,9 @@ TEST(a_worker_cannot_add_records_without_end)
     ck_assert_uint_eq(count_in(TABLE_VOLUME), 1 + LIMIT_WORKER_VOLUMES);
 }
 
-TEST(nothing_is_stored_below_level_3, .in = "empty")
+TEST(nothing_is_stored_below_level_3)
 {
-    bootstrap(LEVEL_VOLUMES - 1);
+    world_reopen_at(2);
     rejoin(W1);
     has_directories(W1, "data");
     ck_assert_refused_with("level is too low");
@@ -276,7 +276,7 @@ TEST(a_removal_must_name_one_copy)
     call("RemoveVolume", "{'name':'%0255d'}", 0);
     ck_assert_refused_with("there is no volume");
     create_cluster("other");
-    join(W4, "a", AGENT_STATEFUL_RELEASE, "other");
+    join(W4, "a", version_text, "other");
     has_directories(W4, "data");
     call("RemoveVolume", "{'name':'data','worker':'w2'}");
     ck_assert_refused_with("specify one with --cluster");
@@ -413,9 +413,9 @@ TEST(a_copy_on_a_providers_departed_machine_expires_only_if_another_is_newer, .r
 TEST(the_records_of_a_deleted_cluster_go_in_bounded_steps)
 {
     create_cluster("other");
-    join(W4, "a", AGENT_STATEFUL_RELEASE, "other");
+    join(W4, "a", version_text, "other");
     has_many(W4, 'a', 700);
-    join(W4 + 1, "a", AGENT_STATEFUL_RELEASE, "other");
+    join(W4 + 1, "a", version_text, "other");
     has_many(W4 + 1, 'a', 1); /* The first step then ends in the middle of a volume. */
     deregister(W4 + 1, "other");
     deregister(W4, "other");

@@ -5,7 +5,7 @@
 #include "server/services/efs/api/api.h"
 #include "tests/unit/volume_job_world.h"
 
-enum { DB = 1, LEVEL_POOL = 4 };
+enum { DB = 1 };
 
 static void register_with_pool(unsigned number, const char *version)
 {
@@ -30,10 +30,10 @@ static void register_with_pool(unsigned number, const char *version)
 /* w1 and w2 have the pool. */
 static void pool_world_open(void)
 {
-    job_world_open_at(LEVEL_POOL);
-    register_with_pool(W1, AGENT_POOL_RELEASE);
-    register_with_pool(W2, AGENT_POOL_RELEASE);
-    join(W3, "a", AGENT_POOL_RELEASE, "");
+    job_world_open();
+    register_with_pool(W1, version_text);
+    register_with_pool(W2, version_text);
+    join(W3, "a", version_text, "");
 }
 
 static void start_move_to_pool(void)
@@ -189,16 +189,16 @@ TEST(a_bad_request_is_refused, .rows = ROWS(refusals))
 
 TEST(a_worker_needs_the_pool_and_an_agent_that_knows_it)
 {
-    join(W1, "a", AGENT_POOL_RELEASE, "");
+    join(W1, "a", version_text, "");
     start_move_to_pool();
     ck_assert_refused_with("\"w1\" has no file system pool: put the setting file-system-pool");
-    register_with_pool(W1, AGENT_STATEFUL_RELEASE);
+    register_with_pool(W1, "0.3.0");
     start_move_to_pool();
     ck_assert_refused_with("upgrade it");
     lose_worker(W2);
     call("MoveVolume", "{'name':'new','toPool':true,'create':true}");
     ck_assert_refused_with("no connected worker");
-    register_with_pool(W1, AGENT_POOL_RELEASE);
+    register_with_pool(W1, version_text);
     move_to_pool();
     ck_assert(!start_task(2, W3));
     call("MoveVolume", "{'name':'data','worker':'w3'}");
@@ -210,7 +210,7 @@ TEST(a_volume_whose_data_is_out_of_reach_is_not_created_empty)
     lose_worker(W1);
     call("MoveVolume", "{'name':'data','toPool':true,'create':true}");
     ck_assert_refused_with("not connected");
-    register_with_pool(W1, AGENT_POOL_RELEASE);
+    register_with_pool(W1, version_text);
     has_directories(W1, "");
     call("MoveVolume", "{'name':'data','toPool':true,'create':true}");
     ck_assert_refused_with("no worker has its data");

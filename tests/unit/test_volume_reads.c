@@ -67,7 +67,7 @@ TEST(volumes_are_listed_in_pages_and_by_cluster_or_worker)
     scope(text_free) char *next = NULL;
 
     create_cluster("other");
-    join(W4, "a", AGENT_STATEFUL_RELEASE, "other");
+    join(W4, "a", version_text, "other");
     has_directories(W4, "logs");
     ck_assert_lacks(read_json("ListVolumes", "{'cluster':'other'}"), "'name':'data'");
     ck_assert_lacks(read_json("ListVolumes", "{'worker':'w1'}"), "'name':'logs'");

@@ -35,7 +35,7 @@ static void downgrade_target(void)
 static void join_elsewhere(void)
 {
     create_cluster("other");
-    join(W4, "a", AGENT_STATEFUL_RELEASE, "other");
+    join(W4, "a", version_text, "other");
 }
 
 static void add_second_copy(void)
@@ -168,8 +168,8 @@ TEST(a_second_volume_follows_the_first)
 TEST(a_member_avoids_the_workers_and_zones_of_the_others)
 {
     call("UpdateService", "{'service':'db','desiredCount':2}");
-    join(W4, "c", AGENT_STATEFUL_RELEASE, "");
-    join(W4 + 1, "d", AGENT_STATEFUL_RELEASE, "");
+    join(W4, "c", version_text, "");
+    join(W4 + 1, "d", version_text, "");
     has_directories(W1, "data data.db-1");
     has_directories(W2, "data.db-2"); /* It was scaled in. */
     has_directories(W4 + 1, "data.db-0");

@@ -8,7 +8,7 @@
 #include <stdarg.h>
 
 #include "proto/codec/json.h"
-#include "proto/level/agent_version.h"
+#include "proto/level/version.h"
 #include "server/api/operation.h"
 #include "server/api/render.h"
 #include "server/api/volumes/job.h"
@@ -136,7 +136,7 @@ static inline void join(unsigned number, const char *zone, const char *version, 
 
 static inline void rejoin(unsigned number)
 {
-    join(number, number == W2 ? "b" : "a", AGENT_STATEFUL_RELEASE, "");
+    join(number, number == W2 ? "b" : "a", version_text, "");
 }
 
 static inline void send_report(unsigned worker, Volume__Report *report)
@@ -299,10 +299,9 @@ static inline void add_service(const char *name, const char *volumes, const char
     report(worker, task, STATE__TASK_STATE__TASK_RUNNING, w.now_ms, 0, "");
 }
 
-static inline void job_world_open_at(uint32_t level)
+static inline void job_world_open(void)
 {
     world_open();
-    bootstrap(level);
     for (unsigned worker = W1; worker <= W3; worker++)
         rejoin(worker);
     call("secretsmanager.CreateSecret", "{'Name':'restic','SecretString':'hunter2'}");
@@ -310,11 +309,6 @@ static inline void job_world_open_at(uint32_t level)
     add_service("db", SHARED("data"), MOUNT("data"), 1, W1);
     has_directories(W1, "data");
     ck_assert_copies("w1:present");
-}
-
-static inline void job_world_open(void)
-{
-    job_world_open_at(LEVEL_VOLUMES);
 }
 
 /* ---- running a job of "data" */
