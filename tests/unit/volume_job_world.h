@@ -8,12 +8,16 @@
 #include <stdarg.h>
 
 #include "proto/codec/json.h"
+<<<<<<< HEAD
 #include "proto/level/version.h"
+=======
+>>>>>>> b770f000d (migrations: collect the code for old data in one folder)
 #include "server/api/operation.h"
 #include "server/api/render.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/orders.h"
 #include "server/manager/features/volumes/volume_scan.h"
+#include "server/migrations/state/agent_version.h"
 #include "tests/unit/apply_world.h"
 #include "tests/unit/target_world.h"
 

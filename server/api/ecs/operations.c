@@ -3,8 +3,8 @@
 #include "server/api/ecs/purge.h"
 #include "server/api/ecs/references.h"
 #include "server/api/ecs/tables.h"
-#include "server/api/ecs/task/layout/migrate.h"
 #include "server/api/operation.h"
+#include "server/migrations/state/steps.h"
 
 #define OPERATION(Name, name)                                                                      \
     &ecs_api, #Name, &ecs__##name##_request__descriptor, &ecs__##name##_response__descriptor

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "proto/level/agent_version.h"
 #include "server/api/state/record_cache.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/apply_pool.h"
@@ -11,6 +10,7 @@
 #include "server/api/volumes/pool.h"
 #include "server/api/volumes/tables_write.h"
 #include "server/api/volumes/users.h"
+#include "server/migrations/state/agent_version.h"
 
 #define REMOVING VOLUME__COPY_STATE__COPY_REMOVING
 #define POOLED   VOLUME__COPY_STATE__COPY_POOLED

@@ -1,8 +1,8 @@
 #include "server/api/volumes/job_checks.h"
 
-#include "proto/level/agent_version.h"
 #include "server/api/volumes/pool.h"
 #include "server/base/mem.h"
+#include "server/migrations/state/agent_version.h"
 
 char *job_worker_obstacle(const State__Worker *worker, bool is_connected)
 {

@@ -1,6 +1,5 @@
 #include "server/api/volumes/job_draft.h"
 
-#include "proto/level/agent_version.h"
 #include "proto/limits/volumes.h"
 #include "server/api/render.h"
 #include "server/api/volumes/backup_plan.h"
@@ -8,6 +7,7 @@
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/pool.h"
+#include "server/migrations/state/agent_version.h"
 #include "server/model/task/volume_name.h"
 
 /* Takes ownership of `obstacle`, and does nothing if it is NULL. */

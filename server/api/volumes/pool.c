@@ -2,10 +2,10 @@
 
 #include <string.h>
 
-#include "proto/level/agent_version.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 #include "server/base/text.h"
+#include "server/migrations/state/agent_version.h"
 #include "server/model/task/attributes.h"
 
 #define POOL_SETTING "put the setting file-system-pool on every worker (docs/reference/efs.md)"

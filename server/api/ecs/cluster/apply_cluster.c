@@ -12,7 +12,6 @@
 #include "server/api/ecs/purge.h"
 #include "server/api/ecs/references.h"
 #include "server/api/ecs/tables.h"
-#include "server/api/ecs/task/layout/migrate.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/hooks.h"
 #include "server/api/kit/tables_write.h"
@@ -20,6 +19,7 @@
 #include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/apply.h"
+#include "server/migrations/state/steps.h"
 #include "server/model/arn/arn.h"
 
 int apply_bootstrap(struct apply *a, const void *message)

@@ -4,8 +4,8 @@
  */
 #include <sys/param.h>
 
-#include "proto/level/agent_version.h"
 #include "server/base/text.h"
+#include "server/migrations/state/agent_version.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/engines.h"

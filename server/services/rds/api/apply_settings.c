@@ -2,13 +2,13 @@
 #include <ctype.h>
 #include <errno.h>
 
-#include "proto/level/agent_version.h"
 #include "proto/limits/rds.h"
 #include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/state/zones.h"
 #include "server/base/text.h"
+#include "server/migrations/state/agent_version.h"
 #include "server/model/task/lab_encryption.h"
 #include "server/model/task/task_network.h"
 #include "server/services/rds/api/apply.h"

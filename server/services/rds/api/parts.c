@@ -2,10 +2,10 @@
 
 #include <inttypes.h>
 
-#include "proto/level/agent_version.h"
 #include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/ecs/tables.h"
 #include "server/base/text.h"
+#include "server/migrations/state/agent_version.h"
 #include "server/model/efs/efs_volume.h"
 #include "server/model/task/attributes.h"
 #include "server/model/task/provider.h"

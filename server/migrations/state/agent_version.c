@@ -1,4 +1,4 @@
-#include "proto/level/agent_version.h"
+#include "server/migrations/state/agent_version.h"
 
 #include <stddef.h>
 

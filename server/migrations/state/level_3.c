@@ -1,4 +1,4 @@
-#include "server/api/ecs/task/layout/migrate.h"
+#include "server/migrations/state/steps.h"
 
 #include <errno.h>
 
