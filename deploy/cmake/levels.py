@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Generate the level of each message, field and enum value that a command may contain (proto/level/level.h).
+"""List the messages, fields and enum values that commands have gained since the last release (proto/level/level.h).
 
 Usage: deploy/cmake/levels.py ROOT OUTPUT
 
@@ -94,18 +94,18 @@ class Released:
 
 
 def rows(schema: Schema, released: Released) -> Iterator[tuple[str, str | None, int]]:
-    """Yield the type, the member (None: the whole type) and the level of everything in a command that is newer than level 1."""
+    """Yield the type, the member (None: the whole type) and the level of everything in a command that is newer than the last release."""
     reachable = schema.reachable(COMMAND)
     type_levels: dict[str, int] = {}  # A type is as old as its oldest member or use.
     for key in sorted((*released.levels, *schema.declarations), key=released.level_of):
         for name in filter(None, (key[0], schema.type_of(key))):
             type_levels.setdefault(name, released.level_of(key))
     for name in sorted(reachable - schema.enums):
-        if type_levels[name] > 1:
+        if type_levels[name] > released.level:
             yield name, None, type_levels[name]
     for key, declaration in schema.declarations.items():
         inner = schema.type_of(key)
-        implied = max(type_levels[key[0]], type_levels[inner] if inner and inner not in schema.enums else 1)
+        implied = max(type_levels[key[0]], type_levels[inner] if inner and inner not in schema.enums else 0, released.level)
         if key[0] in reachable and released.level_of(key) > implied:
             yield key[0], declaration.split()[-1], released.level_of(key)
 

@@ -8,30 +8,17 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 
-static uint32_t find(const struct level_row *rows, size_t count, const void *type, const char *name)
+/* Return the level that added a field or enum value or, if `name` is NULL, the type itself. 0: the
+ * previous release has it. */
+static uint32_t added_in(const struct levels *levels, const void *type, const char *name)
 {
-    for (size_t i = 0; i < count; i++) {
-        const struct level_row *row = &rows[i];
+    for (size_t i = 0; i < levels->row_count; i++) {
+        const struct level_row *row = &levels->rows[i];
 
         if (row->type == type && !row->name == !name && (!name || strcmp(row->name, name) == 0))
             return row->level;
     }
     return 0;
-}
-
-/* Return the level below which programs refuse it, or 0 if older programs ignore or support it. */
-static uint32_t refused_before(const struct levels *levels, const void *type, const char *name)
-{
-    return find(levels->refused, levels->refused_count, type, name);
-}
-
-/* Return the level that added a field or enum value or, if `name` is NULL, the type itself. 0: it
- * has always existed. */
-static uint32_t added_in(const struct levels *levels, const void *type, const char *name)
-{
-    uint32_t level = find(levels->rows, levels->row_count, type, name);
-
-    return level ? level : refused_before(levels, type, name);
 }
 
 static uint32_t max_level(uint32_t a, uint32_t b)
@@ -124,15 +111,6 @@ static uint32_t field_added_in(const struct levels *levels, const ProtobufCMessa
     return level;
 }
 
-/* A pattern that ends with a slash is a prefix, and "*" matches anything but the empty string. */
-static bool text_matches(const char *pattern, const char *text)
-{
-    if (text_equals(pattern, "*"))
-        return *text != '\0';
-    return text_ends_with(pattern, "/") ? text_starts_with(text, pattern)
-                                        : text_equals(text, pattern);
-}
-
 static uint32_t text_added_in(const struct levels *levels, const ProtobufCMessage *message,
                               const ProtobufCFieldDescriptor *field)
 {
@@ -140,20 +118,7 @@ static uint32_t text_added_in(const struct levels *levels, const ProtobufCMessag
         const struct level_text *row = &levels->texts[i];
 
         if (row->type == message->descriptor && strcmp(row->member, field->name) == 0 &&
-            text_matches(row->value, message_const_member(message, char *, field->offset)))
-            return row->level;
-    }
-    return 0;
-}
-
-static uint32_t length_added_in(const struct levels *levels, const ProtobufCMessage *message,
-                                const ProtobufCFieldDescriptor *field, size_t length)
-{
-    for (size_t i = 0; i < levels->list_count; i++) {
-        const struct level_list *row = &levels->lists[i];
-
-        if (length > row->max && row->type == message->descriptor &&
-            strcmp(row->member, field->name) == 0)
+            text_equals(row->value, message_const_member(message, char *, field->offset)))
             return row->level;
     }
     return 0;
@@ -167,18 +132,9 @@ static uint32_t field_level_needed(const struct levels *levels, const ProtobufCM
     ProtobufCMessage **inner = NULL;
     size_t count = messages_in((ProtobufCMessage *)message, field, &inner);
 
-    level = max_level(level, length_added_in(levels, message, field, count));
     for (size_t i = 0; i < count; i++)
         level = max_level(level, level_needed(levels, inner[i], NULL));
     return level;
-}
-
-/* A boolean field that older programs refuse needs the newer level only if it is true. */
-static bool is_switched_off(const struct levels *levels, const ProtobufCMessage *message,
-                            const ProtobufCFieldDescriptor *field)
-{
-    return field->type == PROTOBUF_C_TYPE_BOOL && field->label != PROTOBUF_C_LABEL_REPEATED &&
-           !is_nonzero(message, field) && refused_before(levels, message->descriptor, field->name);
 }
 
 uint32_t level_needed(const struct levels *levels, const ProtobufCMessage *message,
@@ -190,8 +146,8 @@ uint32_t level_needed(const struct levels *levels, const ProtobufCMessage *messa
 
     for (unsigned i = 0; i < type->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->fields[i];
-        bool counts = is_present(message, field) && !is_switched_off(levels, message, field);
-        uint32_t level = counts ? field_level_needed(levels, message, field) : 0;
+        uint32_t level =
+            is_present(message, field) ? field_level_needed(levels, message, field) : 0;
 
         if (level <= highest)
             continue;
@@ -250,20 +206,6 @@ static void drop_member(ProtobufCMessage *message, const ProtobufCFieldDescripto
     message_free(scratch);
 }
 
-/* Return whether older programs refuse the field or its value, in which case it must not be
- * trimmed. */
-static bool is_refused(const struct levels *levels, const ProtobufCMessage *message,
-                       const ProtobufCFieldDescriptor *field)
-{
-    const ProtobufCEnumValue *value = NULL;
-
-    if (field->type == PROTOBUF_C_TYPE_ENUM && field->label != PROTOBUF_C_LABEL_REPEATED)
-        value = protobuf_c_enum_descriptor_get_value(
-            field->descriptor, message_const_member(message, int, field->offset));
-    return refused_before(levels, message->descriptor, field->name) ||
-           (value && refused_before(levels, field->descriptor, value->name));
-}
-
 /* Every report of a task is trimmed, so the rows are not searched when none can be above `level`.
  */
 static bool is_above(const struct levels *levels, uint32_t level, const ProtobufCMessage *message,
@@ -284,7 +226,7 @@ void level_trim(const struct levels *levels, uint32_t level, ProtobufCMessage *m
         ProtobufCMessage **inner = NULL;
         size_t count;
 
-        if (!is_present(message, field) || is_refused(levels, message, field))
+        if (!is_present(message, field))
             continue;
         if (is_above(levels, level, message, field)) {
             drop_member(message, field);

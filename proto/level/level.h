@@ -2,13 +2,14 @@
  * The cluster's level: a version number for the replicated log, which determines what its commands
  * may contain and how managers apply them (docs/dev/decisions/0054).
  *
- * The level is replicated too (state.Settings.level). A program supports the levels from `lowest`
- * to `highest`. The leader raises the cluster's level once all managers support the next one; it
- * never decreases. No command contains anything newer than the cluster's level, so managers of two
- * adjacent versions apply the same log with the same result.
+ * The level is replicated too (state.Settings.level). A program opens data of the levels from
+ * `lowest` to `highest`, but serves only from `previous` on. The leader raises the cluster's level
+ * once all managers support the next one; it never decreases. No command contains anything newer
+ * than the cluster's level, so managers of two adjacent versions apply the same log with the same
+ * result.
  *
- * `levels_known` lists what was added after the first level: messages, fields of older messages,
- * enum values and string values.
+ * `levels_known` lists what was added since the previous release: messages, fields of older
+ * messages, enum values and string values.
  */
 #pragma once
 
@@ -23,39 +24,28 @@ struct level_row {
     uint32_t level;
 };
 
-/* A value of a string field that older programs refuse, and the level that added it. */
+/* A value of a string field that older programs would misread, and the level that added it. */
 struct level_text {
     const ProtobufCMessageDescriptor *type;
     const char *member, *value;
     uint32_t level;
 };
 
-/* A repeated field of which older programs refuse more than `max` items, and the level that allowed
- * more. */
-struct level_list {
-    const ProtobufCMessageDescriptor *type;
-    const char *member;
-    size_t max;
-    uint32_t level;
-};
-
 struct levels {
-    const char *release; /* The program's version, for messages; NULL: none. */
-    uint32_t lowest;     /* 0: also reads state written before there were levels. */
-    uint32_t highest;
+    const char *release;          /* The program's version, for messages; NULL: none. */
+    const char *previous_release; /* The oldest whose workers it accepts; NULL: any. */
+    uint32_t lowest, previous, highest;
     const struct level_row *rows;
     size_t row_count;
-    const struct level_row *refused; /* Additions that older programs refuse rather than ignore. */
-    size_t refused_count;
     const struct level_text *texts;
     size_t text_count;
-    const struct level_list *lists;
-    size_t list_count;
-    uint32_t strict; /* From this level on, requests with newer fields are refused, not trimmed. */
 };
 
 /* The levels of this program. */
 extern const struct levels levels_known;
+
+/* For clients and workers, while the cluster's level is below `previous`. */
+#define LEVEL_UPGRADING "The cluster is upgrading, and waits for all of its managers"
 
 /* The level of fields and values that only a newer program knows. */
 #define LEVEL_UNKNOWN UINT32_MAX
@@ -67,6 +57,5 @@ uint32_t level_needed(const struct levels *levels, const ProtobufCMessage *messa
                       const char **out_field);
 
 /* Remove from a message everything newer than `level`, and unknown fields, which protobuf-c would
- * otherwise preserve. Anything that older programs refuse is kept, so that all managers refuse it.
- * The message must be on the heap, as unpacked ones are. */
+ * otherwise preserve.  The message must be on the heap, as unpacked ones are. */
 void level_trim(const struct levels *levels, uint32_t level, ProtobufCMessage *message);

@@ -722,8 +722,9 @@ static void drop_misdated_back_offs(const struct context *context)
     list_each (link, &context->service->deployments) {
         struct deployment *deployment = list_entry(link, struct deployment, link);
 
-        if (deployment->start_after_ms >
-            context->now_ms + deployment->back_off_ms + SCHEDULE_SKEW_MS)
+        if (deployment->start_after_ms != VIEW_NEVER &&
+            deployment->start_after_ms >
+                context->now_ms + deployment->back_off_ms + SCHEDULE_SKEW_MS)
             deployment->start_after_ms = 0;
     }
 }

@@ -26,6 +26,8 @@ struct view;
 /* Used as cluster_seq of workers that serve all clusters, and of the services on them. */
 #define VIEW_EVERY_CLUSTER UINT64_MAX
 
+#define VIEW_NEVER UINT64_MAX /* As a time. */
+
 /* A fixed host port. */
 struct view_port {
     uint16_t number;
@@ -149,8 +151,8 @@ struct view_deployment {
     struct view_volumes volumes;
     enum service_volumes policy; /* VOLUMES_HOLD, VOLUMES_PREFER, or either other value for none. */
     /* Back-off after failed starts: the earliest time to start a task. 0: immediately. */
-    uint64_t start_after_ms;
-    uint64_t back_off_ms; /* The length of the delay that ends then. */
+    uint64_t start_after_ms; /* May be VIEW_NEVER. */
+    uint64_t back_off_ms;    /* The length of the delay that ends then. */
     const struct view_avoided *avoided;
     size_t avoided_count;
     uint32_t desired_count; /* Only with view_service.independent. */

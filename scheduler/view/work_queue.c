@@ -134,7 +134,7 @@ static struct work_wake pop(struct work_queue *work_queue)
 
 void work_queue_add_at(struct view *view, struct service *service, uint64_t at_ms)
 {
-    if (service->work.wake_ms && service->work.wake_ms <= at_ms)
+    if (at_ms == VIEW_NEVER || (service->work.wake_ms && service->work.wake_ms <= at_ms))
         return;
     service->work.wake_ms = at_ms;
     push(&view->work_queue, (struct work_wake){at_ms, service->seq});

@@ -41,6 +41,6 @@ const size_t api_count = sizeof apis / sizeof *apis;
 /* This order decides which resource an error names, the order of findings, and the order of writes
  * within a command. Add new entries at the end. */
 const struct hooks *const all_hooks[] = {
-    &fis_hooks,          &sqs_hooks, &sns_hooks,    &route53_hooks, &rds_hooks, &autoscaling_hooks,
-    &certificates_hooks, &efs_hooks, &events_hooks, &ecr_hooks,     NULL,
+    &fis_hooks,         &sqs_hooks, &sns_hooks,    &route53_hooks, &rds_hooks,
+    &autoscaling_hooks, &efs_hooks, &events_hooks, &ecr_hooks,     NULL,
 };

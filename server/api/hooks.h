@@ -84,8 +84,6 @@ struct hooks {
     /* If the service runs a database, set *out to its name as the subject of a finding. The caller
      * frees it. */
     int (*name_database)(struct txn *txn, uint64_t service_seq, char **out);
-    /* How upgrades change stored resources (doctor/upgrade.h). The last row is empty. */
-    const struct upgrade_change *upgrade_changes;
 };
 
 extern const struct hooks *const all_hooks[]; /* NULL-terminated (apis.c). */

@@ -38,6 +38,11 @@ static void set_max_level(struct argp_state *state, const char *value)
 
     out->max_level =
         settings_number(state, "max-level", value, levels_known.lowest, levels_known.highest);
+    if (out->max_level < levels_known.previous)
+        argp_error(state,
+                   "--max-level must be %u or %u, because this version serves at no lower level: "
+                   "to stay at level %u, install the version that you had",
+                   levels_known.previous, levels_known.highest, out->max_level);
 }
 
 #define FIELD(member) FLAG_FIELD(struct manager_options, member)

@@ -31,6 +31,7 @@ static int open_peers(struct manager *manager)
         .socket = listeners_take(&manager->listeners, LISTENER_PEERS),
         .source = &manager->listeners.source,
         .highest_level = manager->options.max_level,
+        .previous_level = levels_known.previous,
     };
 
     return err_up(

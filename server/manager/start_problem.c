@@ -54,27 +54,6 @@ static char *describe_wrong_format(struct env *env, const char *written_by)
                       format, written_by, LOG_FORMAT);
 }
 
-/* The stored level may be out of date, because the entry that raises it may not be applied yet. */
-static char *describe_wrong_level(struct env *env)
-{
-    scope(txn_abort) struct txn *txn = NULL;
-    State__Settings *settings = NULL;
-    uint32_t level = levels_known.highest;
-
-    if (env && read_stale(env, &txn) == 0 && table_settings(txn, &settings) == 0)
-        level = settings->level;
-    if (settings)
-        state__settings__free_unpacked(settings, NULL);
-    if (level < levels_known.lowest)
-        return mem_format("the cluster is at level %u, and this version of cais supports levels "
-                          "from %u: first upgrade all managers to an intermediate version",
-                          level, levels_known.lowest);
-    return mem_format("the cluster has risen to a level that this manager does not support: start "
-                      "the newer version of cais again, without a lower --max-level (this version "
-                      "supports levels up to %u)",
-                      levels_known.highest);
-}
-
 char *start_problem(struct env *env, int r)
 {
     switch (r) {
@@ -88,7 +67,10 @@ char *start_problem(struct env *env, int r)
     case -EPROTOTYPE:
         return describe_wrong_format(env, "an older version, before managers could join and leave");
     case -ENOPKG:
-        return describe_wrong_level(env);
+        return mem_format("the cluster has risen to a level that this manager does not support: "
+                          "start the newer version of cais again, without a lower --max-level "
+                          "(this version supports levels up to %u)",
+                          levels_known.highest);
     case -EPERM:
         return mem_string("it is the state of another manager");
     case -ENOKEY:

@@ -50,8 +50,7 @@ static char *check_level(struct env *env)
     if (settings)
         state__settings__free_unpacked(settings, NULL);
     txn_abort(steal(txn));
-    return level < levels_known.lowest || level > levels_known.highest ? start_problem(env, -ENOPKG)
-                                                                       : NULL;
+    return level > levels_known.highest ? start_problem(env, -ENOPKG) : NULL;
 }
 
 static int recover(const struct manager_options *options, struct env *env,

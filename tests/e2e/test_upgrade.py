@@ -10,8 +10,8 @@ import managers
 from upgrades import NAMES, Writer, has_every_write, listed, replace, stop
 
 NEXT = harness.CAIS.parent / "tests" / "cais_next"
-NEXT_VERSION = "0.5.0"
-LEVEL = 4  # The highest level that this version supports.
+NEXT_VERSION = "0.6.0"
+LEVEL = 5  # The highest level that this version supports.
 TASKS = 4
 
 

@@ -24,6 +24,8 @@ TIDY = (  # path, text, what is said of it; None: nothing.
     ("scheduler/a.c", "long f(void)\n{\n    return time(0);\n}\n", "a time that was handed in"),
     ("server/net/a.c", "long f(void)\n{\n    return time(0);\n}\n", None),
     ("server/manager/a.c", "int f(void)\n{\n    return env_read(0, 0);\n}\n", "use read_stale() or read_latest()"),
+    ("server/api/a.c", "int f(void)\n{\n    return settings->level < 3;\n}\n", "use apply_is_before()"),
+    ("server/migrations/state/a.c", "int f(void)\n{\n    return settings->level < 3;\n}\n", None),
     ("server/manager/a.c", "int f(void)\n{\n    return core->dispatch.connected;\n}\n", "use a function of dispatch.h"),
     ("server/net/a.c", "/* The key of an enciphered... */\nint a;\n/* Mend it. */\n", ':3: "Mend" is retired: write fix'),
     ("server/net/a.c", "int lab_verbs;\n", '"verbs" is retired: write command'),

@@ -72,6 +72,12 @@ BANNED = {
     "gettimeofday": ("a time that was handed in", CLOCKS),
     "clock_gettime": ("a time that was handed in", CLOCKS),
 }
+# They set, check or show the level, or trim commands to it.
+LEVEL_READERS = (
+    "server/migrations/state/", "server/consensus/core/", "server/api/ecs/cluster/apply_cluster.c", "server/api/state/verify.c",
+    "server/consensus/members/member_changes.c", "server/manager/dispatch/reports.c", "server/manager/http/status.c",
+    "server/manager/features/prometheus/manager_health.c", "server/manager/manager_core.c", "server/manager/startup.c",
+)
 # A C file outside these is built by no target.
 BUILT = re.compile(
     r"(proto|scheduler|storage|server/(base|model|cron|sigv4|linearizability|system|encryption|net|machine_checks|policy|api|consensus|manager|worker|lab|setup|cli"
@@ -155,6 +161,13 @@ def foreign_state(path, text):
     for found in re.finditer(r"\bcore->(dispatch|planning|membership)\.", code):
         if f"/{found.group(1).replace('membership', 'members')}/" not in path:
             yield line_of(code, found.start()), f"use a function of {found.group(1)}.h: these fields are private"
+
+
+def level_reads(path, text):
+    """Only the mechanism of levels reads the cluster's level, so that every change of behaviour is in one list."""
+    code = without_comments(text) if path.startswith("server/") and not path.startswith(LEVEL_READERS) else ""
+    for found in re.finditer(r"\b(settings|status)(->|\.)level\b|\bcore_level_now\(", code):
+        yield line_of(code, found.start()), "use apply_is_before() of server/migrations/state/levels.h"
 
 
 def header_shape(path, text):
@@ -434,7 +447,7 @@ def too_long(path, text):
         yield count, f"{count} lines: two files, or more (limit {LINES_MAX})"
 
 
-C_RULES = (banned_calls, bare_reads, foreign_state, header_shape, c_tabs, is_built)
+C_RULES = (banned_calls, bare_reads, foreign_state, level_reads, header_shape, c_tabs, is_built)
 RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose, versions_in_pages, retired_words, names_in_console_text, vague_test_names)
 
 

@@ -7,8 +7,8 @@
 #include "proto/level/level.h"
 
 static const struct level_row rows[] = {
-    {&ecs__tag_resource_request__descriptor, NULL, 5},
+    {&ecs__tag_resource_request__descriptor, NULL, 6},
 };
 
 const struct levels levels_known = {
-    .release = "0.5.0", .lowest = 1, .highest = 5, .rows = rows, .row_count = 1};
+    .release = "0.6.0", .lowest = 1, .previous = 5, .highest = 6, .rows = rows, .row_count = 1};

@@ -7,7 +7,6 @@
 #include "server/api/operation.h"
 
 extern const struct api_definition certificates_api;
-extern const struct hooks certificates_hooks;
 
 /* Validation rules for requests (kit/rules.h). */
 extern const struct field_rule certificate_rules[];

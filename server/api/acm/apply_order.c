@@ -105,7 +105,7 @@ int order_request(struct apply *a, const char *id, const Acm__RequestCertificate
     order = order_new(a, id, request);
     record = certificate_record_new(id, a->now_ms);
     r = apply_settings(a, &settings);
-    order->renews_only_if_used = !apply_is_before(a, LEVEL_UNUSED_CERTIFICATES);
+    order->renews_only_if_used = apply_marks(a, LEVEL_UNUSED_CERTIFICATES);
     if (r == 0)
         r = check_authority(a, settings, request->certificate_authority_arn);
     if (r == 0)

@@ -81,10 +81,9 @@ uint64_t order_due_ms(const State__CertificateOrder *order, uint64_t keys_id, ui
 
 bool order_is_idle(const State__CertificateOrder *order, bool is_used)
 {
-    bool is_wanted = order->is_renewal_requested || !order->renews_only_if_used;
 
     return order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_ACME && order->issued_count > 0 &&
-           !is_used && !(is_wanted && order->failure_count < UNUSED_ATTEMPTS);
+           !is_used && !(order->is_renewal_requested && order->failure_count < UNUSED_ATTEMPTS);
 }
 
 /* A longer wait than any that is recorded shows a wrong clock. */

@@ -41,8 +41,7 @@ uint64_t order_renewal_ms(int64_t not_before_ms, int64_t not_after_ms);
 uint64_t order_due_ms(const State__CertificateOrder *order, uint64_t keys_id, uint64_t now_ms);
 
 /* Return whether no attempt is made until a listener uses the certificate. As in ACM, an unused one
- * is renewed only on request. That spares ACME servers' limits; the private authority has none.
- * One from before level 4 is still renewed, until that fails several times in a row. */
+ * is renewed only on request. That spares ACME servers' limits; the private authority has none. */
 bool order_is_idle(const State__CertificateOrder *order, bool is_used);
 
 /* Return whether this ACME server, which may be NULL, has asked for no attempt at this time. */

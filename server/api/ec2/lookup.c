@@ -91,7 +91,7 @@ int vpc_groups_are_open(struct txn *txn, const State__Settings *settings,
 
         if (r < 0)
             return err_up(r);
-        open_in |= r == 0 ? group->open_in : is_untouched && !settings->guarded_default;
+        open_in |= r == 0 ? group->open_in : is_untouched && default_group_starts_open(settings);
         open_out |= r == 0 ? group->open_out : is_untouched;
     }
     *out = (struct vpc_openness){.inbound = open_in, .outbound = open_out};

@@ -154,7 +154,6 @@ command_applier apply_delete_task_set;
 command_applier apply_update_service_primary_task_set;
 command_applier apply_stop_service_deployment;
 command_applier apply_replace_authority;
-command_applier apply_raise_level;
 command_applier apply_update_container_instances_state;
 command_applier apply_deregister_container_instance;
 command_applier apply_move_tasks;

@@ -4,6 +4,7 @@
 #include "server/api/ecs/references.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/operation.h"
+#include "server/migrations/state/migrations.h"
 #include "server/migrations/state/steps.h"
 
 #define OPERATION(Name, name)                                                                      \
@@ -218,6 +219,7 @@ static const struct timer_row timers[] = {
     {TIMER_TASKS, .fire = task_migration_resume, .ends_command = true},
     {TIMER_REFERENCES, .fire = references_build, .ends_command = true},
     {TIMER_PURGE, .fire = purge_fire},
+    {TIMER_MIGRATION, .fire = migration_resume, .ends_command = true},
 };
 
 #define ECS_SERVICES "CreateService UpdateService"

@@ -1,6 +1,6 @@
 /*
  * Removal of deleted services and clusters. They stay as INACTIVE for PURGE_AFTER_MS, and then a
- * timer removes their records. Those that were deleted below LEVEL_PURGE stay for ever.
+ * timer removes their records.
  *
  * The state change log and the event bus may still name a record that is gone.
  */

@@ -51,3 +51,6 @@ int table_workers_containing(struct txn *txn, const char *text, table_each_seq e
 /* Check whether managed scaling may remove the worker: all of its tasks that are not STOPPED belong
  * to daemon services, and none of its volumes holds a service. */
 int worker_is_idle(struct txn *txn, const State__Worker *worker, bool *out);
+
+/* Return whether the deployment may start no tasks (state.Service.withheld_definitions). */
+bool deployment_is_withheld(const State__Service *service, const State__Deployment *deployment);

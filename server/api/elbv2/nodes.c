@@ -39,8 +39,7 @@ bool balancer_is_internal(const State__LoadBalancer *balancer)
     return text_equals(balancer->spec->scheme, "internal");
 }
 
-/* Return the value of FLOATING_TAG, or NULL. Borrowed. */
-static const char *floating_tag(const State__LoadBalancer *balancer)
+const char *balancer_floating_tag(const State__LoadBalancer *balancer)
 {
     const Secrets__Tag *tag =
         tag_list_get(tag_list_of(&balancer->spec->base), FLOATING_TAG, TAGS_APPEND);
@@ -55,16 +54,9 @@ static bool is_loopback(const char *address)
 
 bool balancer_may_float(const State__LoadBalancer *balancer, const char *address)
 {
-    const char *tag = floating_tag(balancer);
+    const char *tag = balancer_floating_tag(balancer);
 
-    return is_loopback(address) ||
-           (tag ? text_equals(tag, "on") : !balancer->avoids_floating_addresses);
-}
-
-bool balancer_is_exposed_unasked(const State__LoadBalancer *balancer, const char *address)
-{
-    return balancer_is_internal(balancer) && !balancer->avoids_floating_addresses &&
-           !floating_tag(balancer) && !is_loopback(address);
+    return is_loopback(address) || (tag ? text_equals(tag, "on") : !balancer_is_internal(balancer));
 }
 
 int balancer_has_udp(struct txn *txn, const State__LoadBalancer *balancer, bool *out)

@@ -27,8 +27,8 @@ bool balancer_is_internal(const State__LoadBalancer *balancer);
 /* Return whether the load balancer may be served at a floating address, or at the address that the
  * nodes share. A lab's shared address is on loopback, and serves all load balancers. */
 bool balancer_may_float(const State__LoadBalancer *balancer, const char *address);
-/* Return whether it may only because it is older than LEVEL_FLOATING_TAG. */
-bool balancer_is_exposed_unasked(const State__LoadBalancer *balancer, const char *address);
+/* Return the value of FLOATING_TAG, or NULL. Borrowed. */
+const char *balancer_floating_tag(const State__LoadBalancer *balancer);
 
 /* Set *out to whether the load balancer has a UDP or TCP_UDP listener. */
 int balancer_has_udp(struct txn *txn, const State__LoadBalancer *balancer, bool *out);

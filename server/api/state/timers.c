@@ -86,7 +86,7 @@ int apply_timers(struct apply *a, const void *message)
 
 struct other_timers {
     bool migrates;
-    size_t purges;
+    size_t own; /* Timers that no other record corresponds to. */
 };
 
 static int note_timer(void *context, struct txn *txn, struct bytes key, struct bytes value)
@@ -96,7 +96,7 @@ static int note_timer(void *context, struct txn *txn, struct bytes key, struct b
 
     (void)txn, (void)value;
     others->migrates |= kind == TIMER_TASKS;
-    others->purges += kind == TIMER_PURGE;
+    others->own += kind == TIMER_PURGE || kind == TIMER_MIGRATION;
     return WALK_CONTINUE;
 }
 
@@ -115,7 +115,7 @@ int check_timers(struct tables_check *check)
     if (r == 0)
         r = txn_count(check->txn, TABLE_QUEUE_TIMER, &count);
     expected = check->keys[TABLE_QUEUE_TIMER] + (deletions > 0) + (alarms > 0) + others.migrates +
-               others.purges;
+               others.own;
     if (r == 0 && count != expected)
         check_differs(check, "%s has %zu keys, expected %" PRIu64, table_names[TABLE_QUEUE_TIMER],
                       count, expected);

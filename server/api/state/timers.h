@@ -21,9 +21,10 @@ enum timer_kind {
     TIMER_FAN_OUT,    /* A topic's message goes to more queues. */
     TIMER_DELETION,   /* More records of deleted resources are removed (deletions.h). */
     TIMER_ALARMS,     /* More composite alarms are evaluated (cloudwatch/alarms/cascade.h). */
-    TIMER_TASKS,      /* More tasks are converted to level 3 (ecs/task/layout/migrate.h). */
+    TIMER_TASKS,      /* More tasks are converted (migrations/state/steps.h). */
     TIMER_REFERENCES, /* More records are indexed (ecs/references.h). */
     TIMER_PURGE,      /* A deleted service or cluster is removed (ecs/purge.h). */
+    TIMER_MIGRATION,  /* More records are converted (migrations/state/migrations.h). */
 };
 
 struct state_timer {

@@ -172,7 +172,8 @@ static const struct step {
     {"restore-managers", "managers", is_unreachable,
      "Do not upgrade while a manager is unreachable. Bring back or remove"},
     {"upgrade-by-steps", "managers", is_too_old,
-     "This version does not support the cluster's level. First install the previous version on"},
+     "This version cannot serve at the cluster's level. Go through each release, or stop all "
+     "managers at once (docs/guides/upgrades.md). Too old:"},
     {"upgrade-managers", "managers", is_older,
      "Upgrade the managers one at a time, in this order:"},
     {"upgrade-workers", "workers", is_older, "Upgrade these workers, in any order:"},
@@ -234,7 +235,7 @@ static json_t *find_next(const json_t *report)
 json_t *version_report_of_program(const struct levels *program)
 {
     return json_pack("{s:s, s:i, s:i}", "version", program->release, "lowestLevel",
-                     (int)program->lowest, "highestLevel", (int)program->highest);
+                     (int)program->previous, "highestLevel", (int)program->highest);
 }
 
 json_t *version_report_new(const struct levels *program, const json_t *managers,

@@ -71,12 +71,10 @@ struct call {
     uint64_t to;     /* The leader that it was forwarded to. */
     uint64_t index;  /* Respond once this index is applied here. */
     uint64_t deadline_ms;
-    const ProtobufCMessage
-        *original_request; /* The caller's request, while `request` is the core's trimmed copy. */
-    uint64_t term;         /* The Raft term in which a membership change started. */
-    uint64_t round;        /* The round that members must acknowledge before it starts, or 0. */
-    size_t weight;         /* Its contribution to calls.admitted_bytes. */
-    bool transfers;        /* Waits until another manager leads. */
+    uint64_t term;  /* The Raft term in which a membership change started. */
+    uint64_t round; /* The round that members must acknowledge before it starts, or 0. */
+    size_t weight;  /* Its contribution to calls.admitted_bytes. */
+    bool transfers; /* Waits until another manager leads. */
 };
 
 /* Submit a call from any thread. Borrows `call` until `done`. */
@@ -98,6 +96,7 @@ struct core_status {
     uint64_t applied_index; /* As visible to read transactions. */
     bool ready;             /* This manager leads and has committed an entry of its term. */
     uint32_t level;    /* The cluster's level (proto/level/level.h), as this manager knows it. */
+    bool upgrading;    /* That level is too low to serve at. */
     bool disk_full;    /* At most the reserve is left. */
     bool failed_over;  /* This manager leads because it lost its predecessor. */
     bool is_clock_odd; /* This leader's wall clock differs from the majority's (core_clock.h). */

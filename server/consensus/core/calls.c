@@ -79,7 +79,9 @@ static void expire_call(struct core *core, struct call *call, bool may_be_done)
     else if (may_be_done && call->write)
         call_finish(core, call, CALL_UNKNOWN);
     else
-        call_finish(core, call, has_kept_leader(core, call) ? CALL_THROTTLED : CALL_NO_LEADER);
+        call_finish(core, call,
+                    has_kept_leader(core, call) && !core_is_upgrading(core) ? CALL_THROTTLED
+                                                                            : CALL_NO_LEADER);
 }
 
 void calls_complete(struct core *core)
@@ -92,7 +94,6 @@ void calls_complete(struct core *core)
         list_remove(link);
         core->calls.count--;
         core->calls.admitted_bytes -= call->weight;
-        core_level_restore(call);
         call->done(call);
     }
 }
@@ -146,7 +147,6 @@ static void shed(struct core *core, uint64_t wait_ms)
 
 void calls_add(struct core *core, struct call *call)
 {
-    call->original_request = NULL;
     call->weight = 0;
     if (call->wall_ms >
         core->turn.wall_ms) /* A resource's timestamp must not precede its request. */
@@ -157,7 +157,7 @@ void calls_add(struct core *core, struct call *call)
     }
     core->calls.count++;
     call->deadline_ms = core->turn.now_ms + (call->timeout_ms ?: LIMIT_API_TIMEOUT_MS);
-    if (call->stale)
+    if (call->stale && !core_is_upgrading(core))
         call_finish(core, call, CALL_STALE);
     else if (call->local)
         read_locally(core, call);
@@ -317,12 +317,14 @@ static int route(struct core *core)
         struct call *call = list_entry(link, struct call, link);
         int r = 0;
 
-        if (!core->turn.ready && !may_forward)
+        if (!core->turn.ready && !core->turn.upgrading && !may_forward)
+            continue;
+        if (core_is_upgrading(core) && !(call->write && call->operation->kind == OPERATION_MANAGES))
             continue;
         if (call->write && raft_node_transferring(core->turn.raft))
             continue; /* The next leader will propose it. */
         list_remove(link);
-        if (call->write && !core_level_accepts(core, call)) {
+        if (call->write && !core_level_allows(core, call->request)) {
             refuse(core, call, core_level_problem(core, call));
             continue;
         }

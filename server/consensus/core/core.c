@@ -176,13 +176,14 @@ static int notice_leadership(struct core *core)
 {
     uint64_t term = raft_node_term(core->turn.raft);
     bool leads = raft_node_leads(core->turn.raft);
-    bool ready = raft_node_ready(core->turn.raft);
+    bool ready = raft_node_ready(core->turn.raft) && !core_is_upgrading(core);
     bool lost = core->leads && (!leads || term != core->turn.term);
     bool gained = ready && (!core->turn.ready || term != core->turn.term);
 
     core->turn.term = term;
     core->leads = leads;
     core->turn.ready = ready;
+    core->turn.upgrading = raft_node_ready(core->turn.raft) && !ready;
     if (lost) {
         proposals_abandon(core);
         dispatch_lose(&core->dispatch);

@@ -24,10 +24,8 @@
 #include "server/system/log.h"
 
 enum {
-    CRASHES_MAX = 2,       /* Crashes at one entry before this manager stops trying it. */
-    REPORT_WAIT_MS = 5000, /* How long a new leader waits for a report from every voter. */
-    /* Delay before another try, if the leader does not report what it has applied. */
-    RETRY_MS = 60 * 1000,
+    CRASHES_MAX = 2,         /* Crashes at one entry before this manager stops trying it. */
+    REPORT_WAIT_MS = 5000,   /* How long a new leader waits for a report from every voter. */
     RECHECK_MS = 50,         /* Interval between checks while the entry is held back. */
     PASS_OVER_MAX_BYTES = 64 /* A PassOver is shorter, so longer commands are not unpacked. */
 };
@@ -109,7 +107,6 @@ void core_fatal_load(struct core *core)
         core->fatal.entry = (struct fatal_entry){0};
     core->fatal.verdict = FATAL_WAITS;
     core->fatal.searched = core->fatal.entry.index;
-    core->fatal.retry_at_ms = core->turn.now_ms + RETRY_MS;
     raft_node_stop_before(core->turn.raft, core->fatal.entry.index);
 }
 
@@ -271,15 +268,12 @@ bool core_fatal_wants_state(const struct core *core, uint64_t *out_leader, uint6
     return true;
 }
 
-/* A leader that supports only level 1 does not report how far it has applied. */
 static bool may_try_again(const struct core *core)
 {
     const struct progress *leader = progress_of(core, raft_node_leader(core->turn.raft));
 
-    if (!leader || (leader->applied > 0 && leader->applied < core->fatal.entry.index))
-        return false;
-    return core->fatal.entry.crashes < CRASHES_MAX ||
-           (leader->applied == 0 && core->turn.now_ms >= core->fatal.retry_at_ms);
+    return leader && leader->applied >= core->fatal.entry.index &&
+           core->fatal.entry.crashes < CRASHES_MAX;
 }
 
 int core_fatal_turn(struct core *core)

@@ -32,9 +32,8 @@ struct core_fatal {
     uint64_t searched; /* The log has been searched for its PassOver up to this index. */
     /* The latest term in which this manager led while the entry was held back. */
     uint64_t led_term;
-    uint64_t led_ms;      /* When it started to lead in that term. */
-    bool is_proposed;     /* It has proposed the PassOver in that term. */
-    uint64_t retry_at_ms; /* Earliest time for retrying the entry. */
+    uint64_t led_ms;  /* When it started to lead in that term. */
+    bool is_proposed; /* It has proposed the PassOver in that term. */
     struct progress progress[LIMIT_MANAGERS];
 };
 

@@ -64,6 +64,11 @@ int core_set_level(struct core *core, uint64_t level)
     return 0;
 }
 
+bool core_is_upgrading(const struct core *core)
+{
+    return core->level.is_known && core->level.now < core->config.levels.previous;
+}
+
 /* ---- the managers' levels */
 
 static struct manager_level *find(struct core *core, uint64_t id)
@@ -125,34 +130,6 @@ bool core_level_allows(const struct core *core, const ProtobufCMessage *message)
 {
     return core->level.now >= core->config.levels.highest ||
            level_needed(&core->config.levels, message, NULL) <= core->level.now;
-}
-
-/* An older manager ignores fields that it does not know. While there may be such managers, all of
- * them do that, so that a client gets the same response from each. */
-bool core_level_accepts(const struct core *core, struct call *call)
-{
-    scope(message_free) ProtobufCMessage *copy = NULL;
-
-    if (core_level_allows(core, call->request))
-        return true;
-    if (core->level.now >= core->config.levels.strict)
-        return false;
-    copy = message_copy(call->request);
-    level_trim(&core->config.levels, core->level.now, copy);
-    if (!core_level_allows(core, copy))
-        return false;
-    core_level_restore(call);
-    call->original_request = call->request;
-    call->request = steal(copy);
-    return true;
-}
-
-void core_level_restore(struct call *call)
-{
-    if (!call->original_request)
-        return;
-    message_free((ProtobufCMessage *)(uintptr_t)call->request);
-    call->request = steal(call->original_request);
 }
 
 Command__Command *core_level_trimmed(const struct core *core, const Command__Command *command)

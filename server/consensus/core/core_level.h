@@ -39,15 +39,14 @@ int core_load_level(struct core *core, struct txn *txn);
 int core_set_level(struct core *core, uint64_t level);
 /* Return the level according to the applied entries. */
 uint32_t core_level_now(const struct core *core);
+/* Return whether the level is too low to serve at. The leader then only raises it, or changes the
+ * members that hold it back. */
+bool core_is_upgrading(const struct core *core);
 /* Return the level that a manager supports; the result's id is 0 if it has not reported one. */
 struct manager_level core_level_of(const struct core *core, uint64_t id);
 /* Return whether the log may contain this message. */
 bool core_level_allows(const struct core *core, const ProtobufCMessage *message);
 
-/* Return whether this call's request may go into the log. Fields that older managers would ignore
- * are removed from it until core_level_restore(). */
-bool core_level_accepts(const struct core *core, struct call *call);
-void core_level_restore(struct call *call);
 /* Return a copy of the command without what the level does not allow, or NULL if it allows
  * everything. The caller frees the result. */
 Command__Command *core_level_trimmed(const struct core *core, const Command__Command *command);

@@ -122,7 +122,7 @@ static void shut(struct core *core, bool full)
     core->behind = core->reader_waits = core->commit_wanted = false;
     core->uncommitted_since_ms = 0;
     core->calls.known_leader = 0;
-    core->leads = core->turn.ready = core->settings_proposed = false;
+    core->leads = core->turn.ready = core->turn.upgrading = core->settings_proposed = false;
 }
 
 static void schedule_reload(struct core *core)

@@ -96,6 +96,7 @@ void core_publish_status(struct core *core)
 {
     struct core_status status = {.id = core->config.id,
                                  .level = core->level.now,
+                                 .upgrading = core_is_upgrading(core),
                                  .disk_full = core->space.is_short,
                                  .applied_index = core->visible_index,
                                  .certificate_ends_s = core->certify.ends_s};
@@ -105,7 +106,7 @@ void core_publish_status(struct core *core)
         status.term = raft_node_term(core->turn.raft);
         status.last_index = raft_node_last_index(core->turn.raft);
         status.commit_index = raft_node_commit_index(core->turn.raft);
-        status.ready = raft_node_ready(core->turn.raft);
+        status.ready = raft_node_ready(core->turn.raft) && !status.upgrading;
         status.failed_over = raft_node_failed_over(core->turn.raft);
         status.is_clock_odd = core->clock.odd_since_ms != 0;
         status.clock_ahead_ms = core->clock.ahead_ms;

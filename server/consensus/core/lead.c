@@ -58,6 +58,8 @@ int lead_turn(struct core *core)
 {
     int r;
 
+    if (core->turn.upgrading)
+        lead_level_turn(core);
     if (!core->turn.ready)
         return 0;
     r = lead_bootstrap(core);

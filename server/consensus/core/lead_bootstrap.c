@@ -8,11 +8,9 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/consensus/core/core_internal.h"
+#include "server/migrations/state/levels.h"
 
-enum {
-    FIRST_TOKEN_MS = 24 * 60 * 60 * 1000,
-    GUARDED_LEVEL = 2, /* The first level at which security groups filter traffic. */
-};
+enum { FIRST_TOKEN_MS = 24 * 60 * 60 * 1000 };
 
 static void token_applied(void *context, struct proposal *proposal,
                           const Command__CommandResult *result)
@@ -91,7 +89,7 @@ static void propose_settings(struct core *core)
     settings->account = mem_string(core->config.account);
     settings->cluster = mem_string(core->config.cluster);
     settings->level = core->config.highest_level;
-    settings->guarded_default = settings->level >= GUARDED_LEVEL;
+    settings->guarded_default = settings_are_before(settings, LEVEL_UNMARKED_RECORDS);
     settings->aws_speed = core->config.aws_speed;
     put_bytes(&settings->ca_certificate, core->config.authority);
     put_bytes(&settings->ca_key, core->config.authority_key);

@@ -21,6 +21,7 @@ struct turn {
     /* Raft's term, and whether this manager is a ready leader, as the core last checked them. */
     uint64_t term;
     bool ready;
+    bool upgrading; /* It would be ready, but the cluster's level must rise first (core_level.h). */
 };
 
 /* Hold a frame until the turn's commit. Copies `frame`. */

@@ -235,7 +235,7 @@ static void send_join(struct join *join, const char *token)
 
     body.version = PEERS_VERSION;
     body.oldest_version = PEERS_OLDEST;
-    body.lowest_level = levels_known.lowest;
+    body.lowest_level = levels_known.previous;
     body.highest_level = join->options->max_level;
     body.token = (char *)token;
     body.record = (char *)member_format(join->applicant->member, record);

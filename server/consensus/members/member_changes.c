@@ -418,7 +418,8 @@ static void check_transfer(struct membership *membership, struct call *call)
     if (member && leader != raft_node_id(membership->turn->raft)) {
         list_remove(&call->link);
         answer_leader(membership, call, member->name);
-    } else if (membership->turn->ready && !raft_node_transferring(membership->turn->raft)) {
+    } else if (raft_node_ready(membership->turn->raft) &&
+               !raft_node_transferring(membership->turn->raft)) {
         list_remove(&call->link);
         call_refuse(
             membership->core, call,

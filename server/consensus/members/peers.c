@@ -180,6 +180,13 @@ static int handle_hello(struct incoming *incoming, const Peer__PeerFrame *frame)
                     (unsigned long long)frame->from, frame->hello->name);
         return -EACCES;
     }
+    if (frame->hello->highest_level < config->previous_level) {
+        log_warning("peer.refused peer=%llu name=\"%.64s\" reason=\"its version %.40s is too old "
+                    "to serve beside this one: upgrade it too, or go back to that version here and "
+                    "upgrade by one release at a time (docs/guides/upgrades.md)\"",
+                    (unsigned long long)frame->from, frame->hello->name, frame->hello->release);
+        return -EACCES;
+    }
     r = admit(incoming, frame);
     if (r < 0)
         return r;

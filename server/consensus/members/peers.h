@@ -43,6 +43,7 @@ struct peers_config {
     const struct sockaddr_storage *listen; /* Copied, like `source`. */
     int socket;                            /* As in listener_config. */
     uint32_t highest_level;                /* Announced in Hello. */
+    uint32_t previous_level;               /* Peers that do not support it are refused. */
     const struct sockaddr_storage *source; /* The address to dial from (port 0). */
 
     /* Called for a frame other than Hello or Join. The callback takes ownership of `frame`. */

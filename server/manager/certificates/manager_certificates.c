@@ -226,11 +226,12 @@ int certify_turn(struct core *core)
 {
     struct certify *certify = &core->certify;
     uint64_t leader = raft_node_leader(core->turn.raft);
+    bool signs = core->turn.ready || core->turn.upgrading;
     int r = 0;
 
-    if (certify->request.len > 0 && (certify->alone || core->turn.ready))
+    if (certify->request.len > 0 && (certify->alone || signs))
         r = sign_own(core);
-    if (r == 0 && core->turn.ready)
+    if (r == 0 && signs)
         r = sign_pending(core);
     if (r < 0)
         return err_up(r);

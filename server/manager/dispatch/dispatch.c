@@ -164,7 +164,7 @@ static int handle_prefetch(struct dispatch *dispatch, struct rpc *rpc)
 static int handle_rpc(struct dispatch *dispatch, struct rpc *rpc, struct list *reports)
 {
     rpc->deadline_ms = dispatch->turn->now_ms + DISPATCH_APPLY_MS;
-    if (!dispatch->turn->ready)
+    if (!dispatch->turn->ready && !(dispatch->turn->upgrading && rpc->kind == RPC_REGISTER))
         dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__NOT_LEADER);
     else if (protobuf_c_message_get_packed_size(rpc->request) > REQUEST_BYTES)
         dispatch_answer_outcome(dispatch, rpc, WORKER__OUTCOME__REFUSED);

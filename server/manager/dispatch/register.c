@@ -9,6 +9,7 @@
 #include "server/base/mem.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/dispatch/assignments.h"
+#include "server/migrations/state/agent_version.h"
 #include "server/model/arn/arn.h"
 #include "server/model/task/quantity.h"
 
@@ -273,14 +274,29 @@ static int check_registration(struct dispatch *dispatch, const Worker__RegisterR
     return err_up(r);
 }
 
+/* Return NULL if this manager can serve such a worker now, or else a message that the caller frees.
+ */
+static char *version_problem(const struct dispatch *dispatch, const char *version)
+{
+    const char *oldest = dispatch->config->levels.previous_release;
+
+    if (version_is_before(version, oldest))
+        return mem_format(
+            "this worker's version %.40s is too old for the managers, which need %s or later: "
+            "install their version here and restart the worker; its tasks keep running",
+            version, oldest);
+    return dispatch->turn->upgrading ? mem_string(LEVEL_UPGRADING) : NULL;
+}
+
 int dispatch_register(struct dispatch *dispatch, struct rpc *rpc)
 {
-    char *problem = NULL;
-    uint64_t seq;
-    int r = find_registered(dispatch, rpc, &seq);
+    const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
+    char *problem = version_problem(dispatch, request->version);
+    uint64_t seq = 0;
+    int r = problem ? 0 : find_registered(dispatch, rpc, &seq);
 
-    if (r == 0 && seq == 0)
-        r = check_registration(dispatch, (const Worker__RegisterRequest *)rpc->request, &problem);
+    if (r == 0 && seq == 0 && !problem)
+        r = check_registration(dispatch, request, &problem);
     if (r < 0)
         return err_up(r);
     if (seq != 0)

@@ -6,6 +6,7 @@
 
 #include "proto/codec/json.h"
 #include "proto/codec/message.h"
+#include "proto/level/level.h"
 #include "proto/limits/consensus.h"
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/ecs/render_shared.h"
@@ -576,6 +577,22 @@ static enum MHD_Result authorize_and_render(struct http_exchange *exchange)
     return refusal ? answer_problem(exchange, refusal) : answer_rendered(exchange);
 }
 
+static enum MHD_Result answer_unavailable(struct http_exchange *exchange)
+{
+    const struct core_handle *handle = &exchange->api->config.handle;
+    struct core_status status;
+
+    handle->status(handle->core, &status);
+    return answer_refusal(
+        exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
+        status.upgrading
+            ? LEVEL_UPGRADING
+            ": " NOTHING_DONE
+            ". Start the others with this version, or remove those that will not return."
+            : "No leader is known to this manager, or it has no majority: " NOTHING_DONE
+              ". Try again.");
+}
+
 enum MHD_Result exchange_finish(struct http_exchange *exchange)
 {
     const struct call *call = &exchange->pending->call;
@@ -587,10 +604,7 @@ enum MHD_Result exchange_finish(struct http_exchange *exchange)
         return result;
     switch (call->outcome) {
     case CALL_NO_LEADER:
-        return answer_refusal(
-            exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
-            "No leader is known to this manager, or it has no majority: " NOTHING_DONE
-            ". Try again.");
+        return answer_unavailable(exchange);
     case CALL_UNKNOWN:
         return answer_refusal(
             exchange, COMMAND__ERROR_CODE__ERROR_SERVER,

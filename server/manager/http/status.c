@@ -35,6 +35,8 @@ static bool is_leader(const struct core_status *status)
  * knows. */
 static bool serves(const struct core_status *status)
 {
+    if (status->upgrading)
+        return false;
     return is_leader(status) ? status->ready : status->leader != 0 && status->role != MEMBER_SPARE;
 }
 

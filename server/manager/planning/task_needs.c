@@ -57,11 +57,8 @@ static void add_architecture(struct buffer *out, const Ecs__RuntimePlatform *pla
 
 static void add_need(struct buffer *out, const struct task_requirement *need)
 {
-    buffer_append_format(out, "%s%sattribute:%s %s%s", out->len ? " && " : "",
-                         need->fallback_query ? "(" : "", need->name,
+    buffer_append_format(out, "%sattribute:%s %s%s", out->len ? " && " : "", need->name,
                          need->value ? "== " : "exists", need->value ? need->value : "");
-    if (need->fallback_query)
-        buffer_append_format(out, " || %s)", need->fallback_query);
 }
 
 static void add_file_systems(struct buffer *out, const Ecs__RegisterTaskDefinitionRequest *spec)
@@ -80,11 +77,12 @@ static void add_file_systems(struct buffer *out, const Ecs__RegisterTaskDefiniti
 /* Zones are treated as attributes, so that the event names them if no worker fits. */
 static void add_vpc_network(struct buffer *out, const struct vpc_choice *network)
 {
-    static const struct task_requirement filter = {
-        SECURITY_GROUPS_ATTRIBUTE, NULL, "attribute:" LOOPBACK_TASKS_ATTRIBUTE " exists", true};
     scope(text_free) char *zones = vpc_choice_expression(network);
 
-    add_need(out, &filter);
+    buffer_append_format(out,
+                         "%s(attribute:" SECURITY_GROUPS_ATTRIBUTE
+                         " exists || attribute:" LOOPBACK_TASKS_ATTRIBUTE " exists)",
+                         out->len ? " && " : "");
     if (zones)
         buffer_append_format(out, " && (%s)", zones);
 }

@@ -6,6 +6,7 @@
 #include "server/api/ecs/deployment/breaker_limits.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/zone_balance.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/tied.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/policy.h"
@@ -129,7 +130,9 @@ static int add_deployment(void *context, const State__Deployment *deployment)
         .resources = feed.needs.resources,
         .resource_count = feed.needs.resource_count,
         .rules = feed.needs.rules,
-        .start_after_ms = deployment->start_after_ms,
+        .start_after_ms = deployment_is_withheld(all->service, deployment)
+                              ? VIEW_NEVER
+                              : deployment->start_after_ms,
         .back_off_ms = breaker_back_off_ms(deployment->consecutive_failures),
         .avoided = feed.avoided,
         .avoided_count = deployment->n_failing_workers,

@@ -4,29 +4,33 @@
 
 #include "server/base/number.h"
 
-enum { STATEFUL_MINOR = 3, ARCHIVE_MINOR = 4, POOL_MINOR = 4 };
-
-static bool is_from(const char *version, uint64_t first_minor)
+/* Return MAJOR.MINOR as one number, or 0 if the version does not start with them. */
+static uint64_t rank_of(const char *version)
 {
     uint64_t major, minor;
     const char *rest = version ? number_scan(version, 0, UINT32_MAX, &major) : NULL;
 
     if (!rest || *rest != '.' || !number_scan(rest + 1, 0, UINT32_MAX, &minor))
-        return false;
-    return major > 0 || minor >= first_minor;
+        return 0;
+    return major << 32 | minor;
+}
+
+bool version_is_before(const char *version, const char *release)
+{
+    return rank_of(version) != 0 && rank_of(version) < rank_of(release);
 }
 
 bool agent_is_stateful(const char *version)
 {
-    return is_from(version, STATEFUL_MINOR);
+    return rank_of(version) >= rank_of(AGENT_STATEFUL_RELEASE);
 }
 
 bool agent_archives(const char *version)
 {
-    return is_from(version, ARCHIVE_MINOR);
+    return rank_of(version) >= rank_of(AGENT_ARCHIVE_RELEASE);
 }
 
 bool agent_pools_volumes(const char *version)
 {
-    return is_from(version, POOL_MINOR);
+    return rank_of(version) >= rank_of(AGENT_POOL_RELEASE);
 }

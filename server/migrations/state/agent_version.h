@@ -1,10 +1,13 @@
 /*
  * What a worker's agent supports, by the version that it registered with (state.Worker.version).
- * Agents may be older than the cluster's level, and ignore the fields that they do not know.
+ * Old agents can no longer register, but apply still meets them in old logs.
  */
 #pragma once
 
 #include <stdbool.h>
+
+/* Return whether `version` starts with a MAJOR.MINOR that is lower than that of `release`. */
+bool version_is_before(const char *version, const char *release);
 
 /* The first release whose agent supports members, leases and volume jobs. For messages. */
 #define AGENT_STATEFUL_RELEASE "0.3.0"

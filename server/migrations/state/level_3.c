@@ -1,10 +1,31 @@
-#include "server/migrations/state/steps.h"
-
+/* Level 3 added two indexes, and the compact layout of tasks. */
 #include <errno.h>
 
+#include "server/api/cloudwatch/alarms/cascade.h"
+#include "server/api/cloudwatch/alarms/parents.h"
+#include "server/api/cloudwatch/alarms/tables.h"
+#include "server/api/ecs/references.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/state/tables_write.h"
+#include "server/migrations/state/steps.h"
+
+int index_composite_alarms(struct apply *a)
+{
+    scope(scan_fini) struct scan scan = scan_alarms(a->txn, true, "");
+    const State__Alarm *alarm;
+
+    while (scan_next(&scan, &alarm))
+        scan.error = alarm_parents_write(a->txn, alarm, true);
+    return err_up(scan.error < 0 ? scan.error : cascade_init_heights(a));
+}
+
+int index_references(struct apply *a)
+{
+    return err_up(references_build(a, NULL));
+}
+
+/* ---- tasks */
 
 /* These numbers affect what apply does, so changing one requires a new level. */
 enum { STEP_TASKS = 500, STEP_BYTES = 256 << 10 };

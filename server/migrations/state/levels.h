@@ -85,6 +85,8 @@ enum level_change {
     LEVEL_SECRET_FILE_PATHS = 4,   /* A secret is a file only if its name has a path. */
     LEVEL_UNUSED_CERTIFICATES = 4, /* A new ACME certificate is renewed only while it is used. */
     LEVEL_ZONE_DELEGATION = 4,     /* A new public zone inside another waits for its delegation. */
+
+    LEVEL_UNMARKED_RECORDS = 5, /* No record marks the level at which it was created (level_5.c). */
 };
 
 struct apply;
@@ -93,7 +95,13 @@ struct apply;
  * cannot be read, the command fails when it ends (state/apply.c). */
 bool apply_is_before(struct apply *a, enum level_change change);
 
-/* The same, for code that apply shares with readers. */
+/* Return whether the command marks a new record for the sake of a release that has `change`. */
+static inline bool apply_marks(struct apply *a, enum level_change change)
+{
+    return !apply_is_before(a, change) && apply_is_before(a, LEVEL_UNMARKED_RECORDS);
+}
+
+/* Like apply_is_before(), for code that apply shares with readers. */
 static inline bool settings_are_before(const State__Settings *settings, enum level_change change)
 {
     return settings->level < (uint32_t)change;

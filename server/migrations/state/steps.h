@@ -1,15 +1,33 @@
 /*
- * Converts the tasks that were stored below level 3 to the compact layout (records.h, lists.h).
- *
- * Each AdvanceQueues converts a few hundred, newest first. The position is in a timer, so any
- * leader continues. In between, every task can be read and changed in the form that it has.
+ * The steps of migrations.c, with a file for each level.
  */
 #pragma once
 
+#include "server/api/state/apply_internal.h"
 #include "server/api/state/timers.h"
 
-/* Call when the level is raised to LEVEL_COMPACT_TASKS or beyond. */
-int task_migration_begin(struct apply *a);
+/* ---- level_2.c */
 
-/* Convert more tasks when the TIMER_TASKS fires. */
+/* Make running tasks members of the network map. From then on the map's version is nonzero, which
+ * tells workers that subnets are assigned centrally. */
+int start_network_map(struct apply *a);
+
+/* ---- level_3.c */
+
+int index_composite_alarms(struct apply *a);
+int index_references(struct apply *a);
+
+/* Convert tasks to the compact layout (ecs/task/layout/records.h, lists.h). Each TIMER_TASKS
+ * converts a few hundred, newest first. In between, every task can be read and changed in the form
+ * that it has. */
+int task_migration_begin(struct apply *a);
 int task_migration_resume(struct apply *a, const struct state_timer *timer);
+
+/* ---- level_5.c */
+
+int store_open_default_group(struct apply *a);
+int unmark_load_balancers(struct apply *a);
+int unmark_certificates(struct apply *a);
+int tag_classless_db_instances(struct apply *a);
+int migrate_service(struct apply *a, const void *record);
+int migrate_cluster(struct apply *a, const void *record);

@@ -54,7 +54,7 @@ struct query_attribute {
 /* The properties of a container instance that an expression can test. Borrowed during the call. */
 struct query_subject {
     const char *instance_id; /* If this or agent_version is NULL, it matches nothing. */
-    /* Also compared with ec2InstanceId, as in 0.1.0's placement. May be NULL. */
+    /* Also compared with ec2InstanceId. May be NULL. */
     const char *container_instance_id;
     const char *agent_version;
     bool agent_connected;

@@ -14,8 +14,6 @@ enum { TASK_REQUIREMENTS_MAX = 16 };
 struct task_requirement {
     const char *name;
     const char *value; /* NULL: any value, or none. */
-    /* A fallback query for 0.1.0 workers, which do not have the attribute; or NULL. */
-    const char *fallback_query;
     /* Only workers that run containers have it, and for addresses also lab workers. */
     bool containers_only;
 };

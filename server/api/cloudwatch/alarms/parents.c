@@ -162,7 +162,7 @@ int alarm_rule_leads_to(struct apply *a, const struct alarm_rule *rule, const ch
 
 /* ---- writing */
 
-static int set_entries(struct txn *txn, const State__Alarm *alarm, bool is_present)
+int alarm_parents_write(struct txn *txn, const State__Alarm *alarm, bool is_present)
 {
     scope(alarm_rule_free) struct alarm_rule *rule = rule_of(alarm);
     scope(buffer_fini) struct buffer children = {0};
@@ -185,18 +185,9 @@ static int set_entries(struct txn *txn, const State__Alarm *alarm, bool is_prese
 
 int alarm_parents_index(struct apply *a, const State__Alarm *alarm, bool is_present)
 {
-    return apply_is_before(a, LEVEL_ALARM_PARENTS) ? 0
-                                                   : err_up(set_entries(a->txn, alarm, is_present));
-}
-
-int alarm_parents_build_index(struct apply *a)
-{
-    scope(scan_fini) struct scan scan = scan_alarms(a->txn, true, "");
-    const State__Alarm *alarm;
-
-    while (scan_next(&scan, &alarm))
-        scan.error = set_entries(a->txn, alarm, true);
-    return err_up(scan.error < 0 ? scan.error : cascade_init_heights(a));
+    return apply_is_before(a, LEVEL_ALARM_PARENTS)
+               ? 0
+               : err_up(alarm_parents_write(a->txn, alarm, is_present));
 }
 
 /* ---- consistency check */

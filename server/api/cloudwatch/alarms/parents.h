@@ -23,5 +23,5 @@ int alarm_rule_leads_to(struct apply *a, const struct alarm_rule *rule, const ch
 /* Add or remove the entries for an alarm's rule, if it has one. */
 int alarm_parents_index(struct apply *a, const State__Alarm *alarm, bool is_present);
 
-/* Build the index when the cluster is raised to LEVEL_ALARM_PARENTS. */
-int alarm_parents_build_index(struct apply *a);
+/* The same at any level, for the migration that builds the index. */
+int alarm_parents_write(struct txn *txn, const State__Alarm *alarm, bool is_present);

@@ -7,6 +7,7 @@
 #include "server/api/ec2/inventory/records.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/task/task_network.h"
 
 #define TWELVE_DIGITS UINT64_C(0xffffffffffff)
@@ -68,11 +69,16 @@ void acl_allow_all(struct inventory *inventory, Vpc__Resource *acl, uint32_t num
 
 /* ---- VPCs */
 
+bool default_group_starts_open(const State__Settings *settings)
+{
+    return settings_are_before(settings, LEVEL_UNMARKED_RECORDS) && !settings->guarded_default;
+}
+
 static char *add_default_group(struct inventory *inventory, struct id_source *ids,
                                const Vpc__Resource *vpc)
 {
     Vpc__Resource *group = add(inventory, ids, KIND_GROUP, vpc->id);
-    bool is_open = resource_is_default(vpc) && !inventory->settings->guarded_default;
+    bool is_open = resource_is_default(vpc) && default_group_starts_open(inventory->settings);
     Network__Rule *ingress = rule_for_all(inventory, is_open ? ALL_IPV4 : "");
 
     group->name = UNCONST("default");

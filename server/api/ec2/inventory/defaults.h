@@ -36,3 +36,6 @@ void acl_allow_all(struct inventory *inventory, Vpc__Resource *acl, uint32_t num
 
 /* Return whether the resource is the default VPC or a zone's default subnet. */
 bool resource_is_default(const Vpc__Resource *resource);
+
+/* Return whether the default VPC's group admits everyone while it has no record. */
+bool default_group_starts_open(const State__Settings *settings);

@@ -103,11 +103,14 @@ static int change(struct apply *a, Network__ChangeKind kind, uint64_t seq,
     return err_up(r < 0 ? r : append_to_journal(a, kind, seq));
 }
 
+int map_append_layout_change(struct apply *a)
+{
+    return err_up(append_to_journal(a, NETWORK__CHANGE_KIND__CHANGE_LAYOUT, 0));
+}
+
 int map_record_layout_change(struct apply *a)
 {
-    if (apply_is_before(a, LEVEL_NETWORK_MAP))
-        return 0;
-    return err_up(append_to_journal(a, NETWORK__CHANGE_KIND__CHANGE_LAYOUT, 0));
+    return apply_is_before(a, LEVEL_NETWORK_MAP) ? 0 : err_up(map_append_layout_change(a));
 }
 
 /* ---- members */
@@ -141,7 +144,7 @@ static int remove_member(struct apply *a, uint64_t seq, const Network__Member *m
 
 /* A task that was placed before level 2 has no attachment; it is in the default subnet and
  * group. */
-static int add_member(struct apply *a, const State__Task *task, uint32_t address)
+int map_add_member(struct apply *a, const State__Task *task, uint32_t address)
 {
     Network__Attachment defaults = NETWORK__ATTACHMENT__INIT;
     Network__Member member = NETWORK__MEMBER__INIT;
@@ -184,36 +187,8 @@ int map_update_task(struct apply *a, const State__Task *task, const State__TaskS
     if (r < 0)
         return err_up(r);
     if (joins)
-        return member ? 0 : err_up(add_member(a, task, address));
+        return member ? 0 : err_up(map_add_member(a, task, address));
     return member ? err_up(remove_member(a, task->seq, (Network__Member *)member)) : 0;
-}
-
-static int add_running_task(void *context, struct txn *txn, uint64_t seq)
-{
-    scope(message_free) ProtobufCMessage *status = NULL;
-    scope(message_free) ProtobufCMessage *task = NULL;
-    uint32_t address;
-    int r = table_task_status(txn, seq, (State__TaskStatus **)&status);
-
-    if (r == 0 && !map_task_address((State__TaskStatus *)status, &address))
-        return 0;
-    if (r == 0)
-        r = table_task(txn, seq, (State__Task **)&task);
-    if (r != 0)
-        return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-    return err_up(add_member(context, (State__Task *)task, address));
-}
-
-static int add_tasks_of_worker(void *context, struct txn *txn, uint64_t seq)
-{
-    return err_up(table_tasks_of_worker(txn, seq, 0, add_running_task, context));
-}
-
-int map_begin(struct apply *a)
-{
-    int r = append_to_journal(a, NETWORK__CHANGE_KIND__CHANGE_LAYOUT, 0);
-
-    return err_up(r < 0 ? r : table_all_workers(a->txn, 0, add_tasks_of_worker, a));
 }
 
 /* ---- peers */

@@ -1,6 +1,5 @@
 /*
- * Maintains the network map (map.h) during apply. These functions do nothing before level 2.
- */
+ * Maintains the network map (map.h) during apply. */
 #pragma once
 
 #include "server/api/state/apply_internal.h"
@@ -20,7 +19,6 @@ int map_flush(struct apply *a);
  * nodes. */
 int map_update_worker(struct apply *a, const State__Worker *worker);
 
-/* Call when the cluster starts at level 2 or is raised to it. Running tasks become members. From
- * then on the version number is nonzero, which tells workers that subnets are assigned
- * centrally. */
-int map_begin(struct apply *a);
+/* The functions above do nothing before LEVEL_NETWORK_MAP. These two are for its migration. */
+int map_append_layout_change(struct apply *a);
+int map_add_member(struct apply *a, const State__Task *task, uint32_t address);

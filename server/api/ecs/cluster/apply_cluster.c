@@ -3,8 +3,6 @@
 #include <stdlib.h>
 
 #include "server/api/acm/apply_order.h"
-#include "server/api/cloudwatch/alarms/parents.h"
-#include "server/api/ec2/map/map_write.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/account_setting.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
@@ -19,7 +17,7 @@
 #include "server/api/state/quota.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/apply.h"
-#include "server/migrations/state/steps.h"
+#include "server/migrations/state/migrations.h"
 #include "server/model/arn/arn.h"
 
 int apply_bootstrap(struct apply *a, const void *message)
@@ -37,37 +35,8 @@ int apply_bootstrap(struct apply *a, const void *message)
     if (a->settings)
         return 0;
     apply_changed(a, CHANGE_LEVEL, body->settings->level);
-    r = body->settings->level >= 2 ? map_begin(a) : 0;
-    if (r == 0 && body->settings->level >= LEVEL_REFERENCES)
-        r = references_build(a, NULL);
+    r = migrations_bootstrap(a, body->settings->level);
     return err_up(r < 0 ? r : table_put_settings(a->txn, body->settings));
-}
-
-int apply_raise_level(struct apply *a, const void *message)
-{
-    const Command__RaiseLevel *body = message;
-    const State__Settings *current;
-    State__Settings settings;
-    int r = apply_settings(a, &current);
-
-    if (r < 0)
-        return err_up(r);
-    if (!a->settings)
-        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-                            "The level cannot be raised before the cluster is bootstrapped.");
-    if (body->level <= current->level)
-        return 0;
-    settings = *current;
-    settings.level = body->level;
-    apply_changed(a, CHANGE_LEVEL, settings.level);
-    r = current->level < 2 && settings.level >= 2 ? map_begin(a) : 0;
-    if (r == 0 && current->level < LEVEL_ALARM_PARENTS && settings.level >= LEVEL_ALARM_PARENTS)
-        r = alarm_parents_build_index(a);
-    if (r == 0 && current->level < LEVEL_COMPACT_TASKS && settings.level >= LEVEL_COMPACT_TASKS)
-        r = task_migration_begin(a);
-    if (r == 0 && current->level < LEVEL_REFERENCES && settings.level >= LEVEL_REFERENCES)
-        r = references_build(a, NULL);
-    return err_up(r < 0 ? r : table_put_settings(a->txn, &settings));
 }
 
 int apply_replace_authority(struct apply *a, const void *message)

@@ -8,6 +8,8 @@
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/text.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "storage/record.h"
 
 const struct record_table ecs_service_table = {
@@ -258,4 +260,14 @@ int table_newest_rollout(struct txn *txn, const struct record_table *table, uint
         }
     }
     return scan.error < 0 ? err_up(scan.error) : TABLE_ABSENT;
+}
+
+bool deployment_is_withheld(const State__Service *service, const State__Deployment *deployment)
+{
+    scope(text_free) char *name = NULL;
+
+    if (service->n_withheld_definitions == 0)
+        return false;
+    name = mem_format("%s:%u", deployment->family, deployment->revision);
+    return text_in_array(name, service->withheld_definitions, service->n_withheld_definitions);
 }

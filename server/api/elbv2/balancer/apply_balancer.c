@@ -143,7 +143,7 @@ int change_create_load_balancer(struct apply *a, const char *id,
     if (r != 0)
         return out_up(r);
     record->avoids_floating_addresses =
-        !apply_is_before(a, LEVEL_FLOATING_TAG) && balancer_is_internal(record);
+        apply_marks(a, LEVEL_FLOATING_TAG) && balancer_is_internal(record);
     record->seq = new_balancing_seq(a);
     record->id = mem_string(id);
     record->created_ms = a->now_ms;

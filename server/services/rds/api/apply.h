@@ -45,6 +45,8 @@ int db_delete_password(struct apply *a, const Database__Instance *instance);
 
 /* Store the digest that the tasks of the current generation run, once that is known. */
 int db_record_digest(struct apply *a, Database__Instance *instance);
+/* The same at any level, for the migration. */
+int db_read_digest(struct txn *txn, Database__Instance *instance);
 /* Set the image of the next generation. It keeps its digest unless its name changes. */
 int db_choose_image(struct apply *a, Database__Instance *instance);
 /* The hook revision_creating (server/api/hooks.h). */

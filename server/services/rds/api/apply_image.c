@@ -7,20 +7,27 @@
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/parts.h"
 
-int db_record_digest(struct apply *a, Database__Instance *instance)
+int db_read_digest(struct txn *txn, Database__Instance *instance)
 {
     scope(db_parts_fini) struct db_parts parts = {0};
     scope(service_revision_record_free) State__ServiceRevision *revision = NULL;
     int r;
 
-    if (!instance->follows_class || *instance->image_digest)
+    if (*instance->image_digest)
         return 0;
-    r = db_parts_read(a->txn, instance, &parts);
+    r = db_parts_read(txn, instance, &parts);
     if (r == 0 && parts.deployment)
-        r = table_service_revision(a->txn, parts.service->seq, parts.deployment->seq, &revision);
+        r = table_service_revision(txn, parts.service->seq, parts.deployment->seq, &revision);
     if (revision && revision->n_images > 0)
         text_set(&instance->image_digest, revision->images[0]->digest);
     return r < 0 ? err_up(r) : 0;
+}
+
+int db_record_digest(struct apply *a, Database__Instance *instance)
+{
+    if (apply_is_before(a, LEVEL_UNMARKED_RECORDS) && !instance->follows_class)
+        return 0;
+    return err_up(db_read_digest(a->txn, instance));
 }
 
 int db_choose_image(struct apply *a, Database__Instance *instance)

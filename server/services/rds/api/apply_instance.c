@@ -60,7 +60,7 @@ int db_new_instance(struct apply *a, const Rds__CreateDBInstanceRequest *default
     if (r != 0)
         return out_up(r);
     set_ids(a, instance);
-    instance->follows_class = !apply_is_before(a, LEVEL_DB_CLASSES);
+    instance->follows_class = apply_marks(a, LEVEL_DB_CLASSES);
     instance->created_ms = a->now_ms;
     instance->spec = (Rds__CreateDBInstanceRequest *)message_copy(&defaults->base);
     db_merge_settings(instance, request);
@@ -110,7 +110,7 @@ int db_restore_instance(struct apply *a, const void *message)
         return out_up(r);
     instance->origin = DB_ORIGIN(SNAPSHOT);
     instance->restored = steal(snapshot->backup);
-    if (instance->follows_class) {
+    if (!apply_is_before(a, LEVEL_DB_CLASSES)) {
         text_set(&instance->source_snapshot, snapshot->name);
         instance->source_snapshot_ms = snapshot->created_ms;
     }

@@ -1,10 +1,8 @@
 /* RDS's part in the work of the core. */
+#include "server/api/hooks.h"
 #include "server/api/ec2/interfaces/dependents.h"
 #include "server/api/ecs/tables.h"
-#include "server/api/hooks.h"
-#include "server/api/iam/service_role.h"
 #include "server/api/operator/doctor/api.h"
-#include "server/api/operator/doctor/upgrade.h"
 #include "server/base/text.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
@@ -21,95 +19,40 @@ static struct vpc_names instance_vpc_names(const void *record)
 static const struct network_users network_users = {"DB instance", &db_instances.table, "name",
                                                    .names_of = instance_vpc_names};
 
-/* ---- services that use parts of DB instances */
+/* ---- services that may not use the parts of DB instances */
 
-static int is_denied_volumes(const struct render *render, const struct principal *role,
-                             const Ecs__RegisterTaskDefinitionRequest *spec, bool *out)
-{
-    struct access access = {.settings = render->settings, .txn = render->txn};
-    scope(text_free) char *refusal = NULL;
-    int r;
-
-    access_put_time(&access, render->now_ms);
-    r = access_db_volumes(&access, spec);
-    if (r == 0 && access.needs)
-        refusal = service_role_refusal(role, &access);
-    *out = refusal != NULL;
-    access_fini(&access);
-    return err_up(r);
-}
-
-/* Earlier releases let anybody create such a service, and its tasks start without a caller. An
- * execution role with the right shows that the use is intended. One without it gets no secrets. */
-static int has_unchecked_parts(const struct render *render,
-                               const Ecs__RegisterTaskDefinitionRequest *spec, bool *out)
-{
-    struct access access = {.settings = render->settings, .txn = render->txn};
-    scope(principal_free) struct principal *role = NULL;
-    int r = access_db_definition(&access, spec);
-
-    *out = access.needs != NULL;
-    access_fini(&access);
-    if (r == 0 && *out)
-        r = service_role_find(render->txn, render->settings, spec->execution_role_arn, &role);
-    if (role)
-        r = is_denied_volumes(render, role, spec, out);
-    return r < 0 ? err_up(r) : 0;
-}
-
-struct deployment_search {
-    const struct render *render;
-    char *found; /* FAMILY:REVISION, or NULL. */
-};
-
-static int visit_deployment(void *context, const State__Deployment *deployment)
-{
-    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
-    struct deployment_search *search = context;
-    bool is_found = false;
-    int r = table_task_definition(search->render->txn, deployment->family, deployment->revision,
-                                  &definition);
-
-    if (r == 0 && definition->spec)
-        r = has_unchecked_parts(search->render, definition->spec, &is_found);
-    if (r < 0 || !is_found)
-        return r < 0 ? err_up(r) : WALK_CONTINUE;
-    search->found = mem_format("%s:%u", deployment->family, deployment->revision);
-    return WALK_STOP;
-}
-
-static int inspect_service(const struct render *render, const State__Service *service,
+static int inspect_service(struct txn *txn, const State__Service *service,
                            Operator__Inspection *inspection)
 {
     static const struct finding_kind kind = {
-        SEVERITY_RISK, "exposure",
-        "Delete it, and then change the master password. If the use is intended, give it an "
-        "execution role with rds:ModifyDBInstance (docs/reference/rds.md)."};
-    struct deployment_search search = {.render = render};
-    int r = table_deployments(render->txn, service->seq, visit_deployment, &search);
-    scope(text_free) char *definition = search.found, *subject = NULL;
-    scope(db_instance_free) Database__Instance *owner = NULL;
+        SEVERITY_PROBLEM, "exposure",
+        "If that use is intended, deploy a new revision as a caller with rds:ModifyDBInstance. "
+        "Otherwise delete it, and change the master password (docs/reference/rds.md)."};
+    scope(scan_fini) struct scan scan =
+        scan_prefix(txn, &ecs_deployment_table, key_number(service->seq));
+    scope(text_free) char *subject = NULL;
+    const State__Deployment *deployment;
 
-    if (r >= 0 && definition)
-        r = db_service_instance(render->txn, service, &owner);
-    if (r >= 0 && definition && !owner)
-        r = service_subject(render->txn, service->seq, &subject);
+    while (!subject && scan_next(&scan, &deployment))
+        if (deployment_is_withheld(service, deployment))
+            scan.error = service_subject(txn, service->seq, &subject);
     if (subject)
         inspection_add(inspection, &kind, subject,
-                       "its tasks of %s get a DB instance's secret or data, and no execution role "
-                       "allows that",
-                       definition);
-    return r < 0 ? err_up(r) : 0;
+                       "it starts no tasks of %s:%u, because they would get a DB instance's secret "
+                       "or data, and nobody's right to that was checked",
+                       deployment->family, deployment->revision);
+    return err_up(scan.error);
 }
 
-static int inspect_parts_in_use(const struct render *render, Operator__Inspection *inspection)
+static int inspect_withheld(const struct render *render, Operator__Inspection *inspection)
 {
     scope(scan_fini) struct scan scan = scan_all(render->txn, &ecs_service_table);
     const State__Service *service;
 
     while (scan_next(&scan, &service))
-        if (service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE)
-            scan.error = inspect_service(render, service, inspection);
+        if (service->n_withheld_definitions > 0 &&
+            service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE)
+            scan.error = inspect_service(render->txn, service, inspection);
     return err_up(scan.error);
 }
 
@@ -135,32 +78,6 @@ static int name_database(struct txn *txn, uint64_t service_seq, char **out)
     return r < 0 ? err_up(r) : 0;
 }
 
-/* ---- upgrades */
-
-/* The definitions that RDS registers itself need no permission. */
-static int uses_database_parts(const struct upgrade_search *search,
-                               const Ecs__RegisterTaskDefinitionRequest *spec, bool *out)
-{
-    struct access access = {.settings = search->settings, .txn = search->txn};
-    int r =
-        text_starts_with(spec->family, DB_PART_PREFIX) ? 0 : access_db_definition(&access, spec);
-
-    *out = access.needs != NULL;
-    access_fini(&access);
-    return err_up(r);
-}
-
-static int find_database_parts(struct upgrade_search *search)
-{
-    return err_up(upgrade_find_families(search, uses_database_parts));
-}
-
-static const struct upgrade_change upgrade_changes[] = {
-    {4, find_database_parts, "its use of a DB instance's secret or data needs rds:ModifyDBInstance",
-     "Grant that to its execution role and to whoever starts it (docs/reference/rds.md)."},
-    {0},
-};
-
 const struct hooks rds_hooks = {
     .service_creating = db_open_channel,
     .member_attaching = db_attach_member,
@@ -171,8 +88,7 @@ const struct hooks rds_hooks = {
     .network_users = &network_users,
     .extend_layout = db_add_member_groups,
     .describe_replication = db_describe_replication,
-    .inspect_exposure = inspect_parts_in_use,
+    .inspect_exposure = inspect_withheld,
     .inspect = inspect_instances,
     .name_database = name_database,
-    .upgrade_changes = upgrade_changes,
 };

@@ -4,8 +4,11 @@
 
 #include "proto/codec/json.h"
 #include "proto/limits/rds.h"
+#include "server/api/kit/tag_list.h"
 #include "server/base/text.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/arn/arn.h"
+#include "server/model/task/database_tags.h"
 #include "server/model/task/lab_encryption.h"
 #include "server/model/task/secret.h"
 #include "server/model/task/task_network.h"
@@ -241,4 +244,14 @@ char *db_secret_value(const Database__Instance *instance, const char *password)
     json_print_text(password, &quoted);
     return mem_format("{\"username\":\"%s\",\"password\":%s}", instance->spec->master_username,
                       buffer_text(&quoted));
+}
+
+bool db_has_class_defaults(const State__Settings *settings, const Database__Instance *instance)
+{
+    const Secrets__Tag *tag =
+        tag_list_get(tag_list_of((ProtobufCMessage *)instance), DB_CLASS_DEFAULTS_TAG, TAGS_APPEND);
+
+    if (settings_are_before(settings, LEVEL_UNMARKED_RECORDS))
+        return instance->follows_class;
+    return !tag || !text_equals(tag->value, "off");
 }

@@ -107,3 +107,6 @@ char *db_secret_value(const Database__Instance *instance, const char *password);
 
 /* The secret with which a replicated instance's members log in to each other. */
 char *db_members_secret_name(const Database__Instance *instance);
+
+/* Return whether the instance gets its class's default parameters and CPU reservation. */
+bool db_has_class_defaults(const State__Settings *settings, const Database__Instance *instance);

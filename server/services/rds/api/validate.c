@@ -6,6 +6,7 @@
 #include "proto/limits/rds.h"
 #include "server/base/text.h"
 #include "server/model/task/archive_mark.h"
+#include "server/model/task/database_tags.h"
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/engines.h"
 
@@ -222,6 +223,18 @@ static const struct field_rule value_rules[] = {
     {0},
 };
 
+static void check_class_tag(struct check *check, const void *item)
+{
+    const Secrets__Tag *tag = item;
+
+    if (text_equals(tag->key, DB_CLASS_DEFAULTS_TAG) && !text_equals(tag->value, "on") &&
+        !text_equals(tag->value, "off"))
+        check_refuse(check, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                     "The tag " DB_CLASS_DEFAULTS_TAG " must be on or off.");
+}
+
+static const struct field_rule tag_rules[] = {{.check = check_class_tag}, {0}};
+
 static const struct field_rule filter_rules[] = {
     {"name", .required = true, .choices = CHOICES("db-instance-id", "dbi-resource-id", "engine")},
     {"values", .required = true, .max = LIMIT_PAGE},
@@ -303,6 +316,7 @@ const struct field_rule rds_rules[] = {
 
     {"resource_name", .required = true, .text = check_arn},
     {"tags", .tags = true},
+    {"tags", .rules = tag_rules},
     {"tag_keys", .max = LIMIT_TAGS},
     {"filters", .max = 3, .rules = filter_rules},
     {"max_records", .min = 20, .max = LIMIT_PAGE},

@@ -25,13 +25,13 @@ static bool runs_engine(const Database__Instance *instance)
     return instance->phase == DB_PHASE(SERVE) || instance->phase == DB_PHASE(FINAL);
 }
 
-static json_t *command_of(const Database__Instance *instance)
+static json_t *command_of(const State__Settings *settings, const Database__Instance *instance)
 {
     const char *chore = instance->phase == DB_PHASE(CREATE) ? "create" : "erase";
     const char *engine = db_is_replicated(instance) ? "member" : "serve";
     json_t *command = json_pack("[s]", runs_engine(instance) ? engine : chore);
 
-    if (instance->follows_class && !instance->definition)
+    if (db_has_class_defaults(settings, instance) && !instance->definition)
         json_array_insert_new(command, 0, json_string("with_class"));
     for (size_t i = 0; i < instance->n_parameters; i++)
         json_array_append_new(command,
@@ -163,14 +163,14 @@ static json_t *container_of(const State__Settings *settings, const Database__Ins
 
     json_object_set_new(container, "entryPoint",
                         json_pack("[ssss]", "/bin/sh", "-c", DB_SCRIPT_RUN "\"$@\"", "rds"));
-    json_object_set_new(container, "command", command_of(instance));
+    json_object_set_new(container, "command", command_of(settings, instance));
     json_object_set_new(container, "environment", environment_of(instance));
     json_object_set_new(container, "healthCheck", health_check_of(instance));
     json_object_set_new(container, "portMappings",
                         json_pack("[{si}]", "containerPort", instance->spec->port));
     json_object_set_new(container, "linuxParameters",
                         json_pack("{si}", "sharedMemorySize", memory / 2));
-    if (instance->follows_class)
+    if (db_has_class_defaults(settings, instance))
         json_object_set_new(container, "cpu", json_integer(MIN(vcpus * CPU_PER_VCPU, CPU_MAX)));
     add_password(container, settings, instance);
     if (db_has_members(instance))

@@ -1,0 +1,92 @@
+/* What the migrations to this program's level change, for `cais doctor` (doctor/upgrade.h). */
+#include "server/api/acm/names.h"
+#include "server/api/acm/tables.h"
+#include "server/api/acm/uses.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/elbv2/nodes.h"
+#include "server/api/operator/doctor/api.h"
+#include "server/api/operator/doctor/upgrade.h"
+#include "server/migrations/state/unchecked_services.h"
+#include "server/model/task/database_tags.h"
+#include "server/services/rds/api/tables.h"
+
+static int find_exposed_balancers(struct upgrade_search *search)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->render->txn, &load_balancer_table);
+    const State__LoadBalancer *balancer;
+
+    while (scan_next(&scan, &balancer))
+        if (balancer_is_internal(balancer) && !balancer->avoids_floating_addresses &&
+            !balancer_floating_tag(balancer))
+            upgrade_report(search, mem_format("load balancer %s", balancer->spec->name));
+    return err_up(scan.error);
+}
+
+static int find_unused_certificates(struct upgrade_search *search)
+{
+    const struct render *render = search->render;
+    scope(scan_fini) struct scan scan = scan_all(render->txn, &certificate_order_table);
+    scope(certificate_uses_fini) struct certificate_uses uses = {0};
+    const State__CertificateOrder *order;
+
+    scan.error = certificate_uses_read(render->txn, render->settings, &uses);
+    while (scan_next(&scan, &order))
+        if (order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_ACME &&
+            !order->renews_only_if_used && !certificate_user(&uses, order->id, 0))
+            upgrade_report(search, certificate_arn(render->settings, order->id));
+    return err_up(scan.error);
+}
+
+static int find_classless_instances(struct upgrade_search *search)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->render->txn, &db_instances.table);
+    const Database__Instance *instance;
+
+    while (scan_next(&scan, &instance))
+        if (!instance->follows_class)
+            upgrade_report(search, mem_format("DB instance %s", instance->name));
+    return err_up(scan.error);
+}
+
+static int check_service(const struct upgrade_search *search, const State__Service *service)
+{
+    const struct render *render = search->render;
+    scope(unchecked_use_fini) struct unchecked_use use = {0};
+    char *subject = NULL;
+    int r = unchecked_use_find(render->txn, render->settings, render->now_ms, service, &use);
+
+    if (r == 0 && use.n_definitions > 0)
+        r = service_subject(render->txn, service->seq, &subject);
+    if (subject)
+        upgrade_report(search, subject);
+    return err_up(r);
+}
+
+static int find_unchecked_services(struct upgrade_search *search)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->render->txn, &ecs_service_table);
+    const State__Service *service;
+
+    while (scan_next(&scan, &service))
+        if (service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE)
+            scan.error = check_service(search, service);
+    return err_up(scan.error);
+}
+
+const struct upgrade_change upgrade_changes[] = {
+    {LEVEL_UNMARKED_RECORDS, find_exposed_balancers,
+     "it does not answer at floating addresses, because it is internal",
+     "If clients use those, give it the tag " FLOATING_TAG "=on now."},
+    {LEVEL_UNMARKED_RECORDS, find_unused_certificates,
+     "it is not renewed while no listener uses it", "Delete it if you no longer need it."},
+    {LEVEL_UNMARKED_RECORDS, find_classless_instances,
+     "it keeps its image when it restarts, and has the tag " DB_CLASS_DEFAULTS_TAG "=off",
+     "If Terraform manages it, add that tag to its configuration after the upgrade "
+     "(docs/reference/rds.md)."},
+    {LEVEL_UNMARKED_RECORDS, find_unchecked_services,
+     "it starts no new tasks, because they would get a DB instance's secret or data, and no "
+     "execution role allows that",
+     "If that use is intended, give it an execution role with rds:ModifyDBInstance. Otherwise "
+     "delete it, and change the master password (docs/reference/rds.md)."},
+    {0},
+};

@@ -1,0 +1,174 @@
+"""Each migration of the managers' tables, on the state that a release wrote (tests/released/VERSION/README.md)."""
+import contextlib
+import json
+
+import pytest
+
+import harness
+import released
+import upgrades
+
+pytestmark = pytest.mark.gate
+
+DAY_S = 24 * 3600
+CLASS_TAG = {"Key": "cais:class-defaults", "Value": "off"}
+
+
+def records(state, table):
+    lines = harness.Lab.run_cais("storage", "check", state.path / "m1", "--dump").stdout.splitlines()
+    return [row.get("value") for row in map(json.loads, lines) if row.get("table") == table]
+
+
+def call(state, operation, **request):
+    return state.answer("m1", f"{operation} {json.dumps(request)}")
+
+
+def opened(path, version):
+    state = released.State(path, released.TOOLS / version)
+    state.unpack()
+    return contextlib.closing(state)
+
+
+def upgrade(state):
+    state.open_directory()
+    harness.wait_until("the level rises", lambda: state.status("m1")["level"] > state.level)
+
+
+@pytest.fixture
+def first(tmp_path):
+    with opened(tmp_path, "0.1.0") as state:
+        yield state
+
+
+@pytest.fixture
+def fourth(tmp_path):
+    with opened(tmp_path, "0.4.0") as state:
+        yield state
+
+
+def test_tasks_and_references_are_indexed_and_the_map_is_started(first):
+    added = ("network_change", "task_bitmap", "task_on_worker", "reference")
+    assert records(first, "task_of_worker") and not any(records(first, table) for table in added)
+    upgrade(first)
+    harness.wait_until("all are converted", lambda: not records(first, "task_of_worker"))
+    assert all(records(first, table) for table in added)
+    first.assert_whole("m1")
+
+
+def test_composite_alarms_are_indexed(tmp_path):
+    with opened(tmp_path, "0.2.0") as state:
+        assert not records(state, "alarm_parent")
+        upgrade(state)
+        harness.wait_until("they are indexed", lambda: records(state, "alarm_parent"))
+        state.assert_whole("m1")
+
+
+def test_an_open_default_group_keeps_its_rule_which_can_be_revoked(first):
+    def default_group():
+        return call(first, "ec2.DescribeSecurityGroups", GroupNames=["default"])["SecurityGroups"][0]
+
+    assert not records(first, "network_resource")
+    upgrade(first)
+    group = default_group()
+    assert [rule["IpRanges"] for rule in group["IpPermissions"]] == [[{"CidrIp": "0.0.0.0/0"}]]
+    call(first, "ec2.RevokeSecurityGroupIngress", GroupId=group["GroupId"], IpPermissions=group["IpPermissions"])
+    assert default_group()["IpPermissions"] == []
+
+
+def test_no_record_keeps_a_mark_of_its_level(fourth):
+    marks = {"meta": "guarded_default", "load_balancer": "avoids_floating_addresses", "certificate_order": "renews_only_if_used",
+             "db_instance": "follows_class"}
+
+    def marked():
+        return {table for table, mark in marks.items() if mark in json.dumps(records(fourth, table))}
+
+    assert marked() == set(marks)
+    upgrade(fourth)
+    harness.wait_until("they are cleared", lambda: not marked())
+
+
+def test_an_unused_certificate_is_no_longer_renewed(fourth):
+    upgrade(fourth)
+    (arn,) = (each["CertificateArn"] for each in call(fourth, "acm.ListCertificates")["CertificateSummaryList"]
+              if each["DomainName"] == "acme.example.test")
+    assert call(fourth, "acm.DescribeCertificate", CertificateArn=arn)["Certificate"]["RenewalEligibility"] == "INELIGIBLE"
+
+
+def test_a_db_instance_keeps_its_image_and_gets_its_class_only_without_the_tag(fourth):
+    def stored(name):
+        return next(instance for instance in records(fourth, "db_instance") if instance["name"] == name)
+
+    def described(name):
+        return call(fourth, "rds.DescribeDBInstances", DBInstanceIdentifier=name)["DBInstances"][0]
+
+    def rebooted_engine():
+        def newest():
+            return call(fourth, "ecs.DescribeTaskDefinition", taskDefinition=stored("shop")["part_name"])["taskDefinition"]
+        before = newest()["revision"]
+        call(fourth, "rds.RebootDBInstance", DBInstanceIdentifier="shop")
+        harness.wait_until("it has a new definition", lambda: newest()["revision"] > before)
+        return newest()["containerDefinitions"][0]
+
+    assert "image_digest" not in stored("shop")
+    upgrade(fourth)
+    assert CLASS_TAG in described("shop")["TagList"] and CLASS_TAG not in described("classed")["TagList"]
+    harness.wait_until("its image is pinned", lambda: stored("shop").get("image_digest", "").startswith("sha256:"))
+    engine = rebooted_engine()
+    assert "with_class" not in engine["command"] and engine["cpu"] == 0
+
+    arn = described("shop")["DBInstanceArn"]
+    assert "must be on or off" in json.dumps(call(fourth, "rds.AddTagsToResource", ResourceName=arn, Tags=[{**CLASS_TAG, "Value": "no"}]))
+    call(fourth, "rds.RemoveTagsFromResource", ResourceName=arn, TagKeys=[CLASS_TAG["Key"]])
+    engine = rebooted_engine()
+    assert "with_class" in engine["command"] and engine["cpu"] > 0
+
+
+def test_deleted_services_and_clusters_are_purged_after_30_days(fourth):
+    def inactive():
+        return {record["name"] for table in ("service", "cluster") for record in records(fourth, table)
+                if record.get("status", "").endswith("_INACTIVE")}
+
+    def restart_after(days):
+        upgrades.stop(fourth, "m1")
+        fourth.clock["CAIS_CLOCK_AHEAD_S"] = str(fourth.ahead_s + days * DAY_S)
+        fourth.start("m1")
+        fourth.leader()
+
+    upgrade(fourth)
+    fourth.assert_as_before("m1")
+    assert {"removed", "deleted", "purged"} <= inactive()
+    restart_after(31)
+    harness.wait_until("they are purged", lambda: not {"removed", "deleted", "purged"} & inactive())
+    fourth.assert_whole("m1")
+
+
+def test_a_service_with_an_unchecked_secret_starts_tasks_only_of_a_new_revision(fourth):
+    def service():
+        return call(fourth, "ecs.DescribeServices", cluster="new", services=["unchecked"])["services"][0]
+
+    def tasks(name):
+        return call(fourth, "ecs.ListTasks", cluster="new", serviceName=name)["taskArns"]
+
+    def is_reported():
+        findings = json.loads(fourth.run_cais("m1", "doctor", "--json", check=False))["findings"]
+        return any(finding["check"] == "exposure" and "unchecked:1" in finding["text"] for finding in findings)
+
+    upgrade(fourth)
+    harness.wait_until("it has the event", lambda: any("starts no new tasks" in event["message"] for event in service()["events"]))
+    assert is_reported()
+
+    token = fourth.path / "worker.token"
+    token.write_text(fourth.run_cais("m1", "token", "create", "worker"))
+    token.chmod(0o600)
+    fourth.environment["w19"] = fourth.clock
+    fourth.worker("w19", "--token-file", token, "--cluster", "new")
+    call(fourth, "ecs.UpdateService", cluster="new", service="unchecked", desiredCount=1, forceNewDeployment=True)
+    call(fourth, "ecs.CreateService", cluster="new", serviceName="checked", taskDefinition="unchecked:1", desiredCount=1)
+    harness.wait_until("a service that was created later has its task", lambda: tasks("checked"))
+    assert tasks("unchecked") == []
+
+    definition = call(fourth, "ecs.DescribeTaskDefinition", taskDefinition="unchecked:1")["taskDefinition"]
+    call(fourth, "ecs.RegisterTaskDefinition", family="unchecked", containerDefinitions=definition["containerDefinitions"])
+    call(fourth, "ecs.UpdateService", cluster="new", service="unchecked", taskDefinition="unchecked:2")
+    harness.wait_until("it has a task", lambda: tasks("unchecked"))
+    harness.wait_until("the doctor no longer names it", lambda: not is_reported())
