@@ -7,7 +7,6 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/compose/plan/plan.h"
-#include "server/model/task/attach.h"
 #include "server/model/task/host_access.h"
 #include "server/model/task/task_definition.h"
 #include "server/model/task/task_requires.h"
@@ -66,8 +65,6 @@ static json_t *need_of_requirement(struct project *project, const struct task_re
     if (strcmp(wanted->name, "cais.privileged") == 0)
         return pool_pack(project, "{s:s, s:s, s:s, s:s}", "query", query, "key", "privileged",
                          "text", "allows privileged containers", "setting", "privileged");
-    if (wanted->fallback_query)
-        query = pool_format(project, "%s || %s", query, wanted->fallback_query);
     return pool_pack(project, "{s:s, s:s+}", "query", query, "text", "has the attribute ",
                      wanted->name);
 }
@@ -77,11 +74,7 @@ static void add_constraints(json_t *needs, const json_t *owner, const char *key)
     foreach_item (constraint, value_at(owner, "placementConstraints")) {
         const char *query = text_at(constraint, "expression");
 
-        if (text_equals(query, "attribute:" ATTACH_ATTRIBUTE " exists"))
-            json_array_append_new(needs,
-                                  json_pack("{s:s, s:s*, s:s}", "query", query, "key", key, "text",
-                                            "has version 0.4.0, which `run` needs without -d"));
-        else if (query)
+        if (query)
             json_array_append_new(needs, json_pack("{s:s, s:s*, s:s+}", "query", query, "key", key,
                                                    "text", "matches ", query));
     }
