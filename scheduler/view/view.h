@@ -228,7 +228,7 @@ struct view_service {
 
 #define VIEW_NEVER UINT64_MAX
 
-/* A task's lifecycle phase for planning, from view_task_phase(). */
+/* What planning distinguishes of a task's phase (server/model/task/task_phase.h). */
 enum view_phase {
     VIEW_TASK_PENDING, /* Desired RUNNING, but not RUNNING yet. */
     VIEW_TASK_RUNNING, /* Desired RUNNING, and RUNNING. */
@@ -280,9 +280,6 @@ struct view_copy {
     uint64_t used_ms;
     const char *service; /* The last one to use it, or "". */
 };
-
-/* Return the phase for a state (state.TaskState as a number) and the desired status. */
-enum view_phase view_task_phase(int state, bool desired_stopped);
 
 /* Create an empty view. The caller frees it with view_free(). */
 struct view *view_new(void);

@@ -5,19 +5,6 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 
-/* Values of state.TaskState. Those below RUNNING are starting, and those above it are stopping. */
-#define STATE_RUNNING 3
-#define STATE_STOPPED 7
-
-enum view_phase view_task_phase(int state, bool desired_stopped)
-{
-    if (state >= STATE_STOPPED)
-        return VIEW_TASK_STOPPED;
-    if (desired_stopped || state > STATE_RUNNING)
-        return VIEW_TASK_STOPPING;
-    return state == STATE_RUNNING ? VIEW_TASK_RUNNING : VIEW_TASK_PENDING;
-}
-
 static bool stays(enum view_phase phase)
 {
     return phase == VIEW_TASK_PENDING || phase == VIEW_TASK_RUNNING;

@@ -67,23 +67,6 @@ static size_t items(void)
     return plan.count;
 }
 
-static const struct {
-    int state; /* state.TaskState */
-    bool desired_stopped;
-    enum view_phase phase;
-} phases[] = {
-    {0, false, VIEW_TASK_PENDING},  {1, false, VIEW_TASK_PENDING},  {2, false, VIEW_TASK_PENDING},
-    {3, false, VIEW_TASK_RUNNING},  {4, false, VIEW_TASK_STOPPING}, {5, false, VIEW_TASK_STOPPING},
-    {6, false, VIEW_TASK_STOPPING}, {7, false, VIEW_TASK_STOPPED},  {0, true, VIEW_TASK_STOPPING},
-    {3, true, VIEW_TASK_STOPPING},  {7, true, VIEW_TASK_STOPPED},
-};
-
-TEST(a_phase_follows_from_state_and_desire, .rows = ROWS(phases))
-{
-    ck_assert_int_eq(view_task_phase(phases[_i].state, phases[_i].desired_stopped),
-                     phases[_i].phase);
-}
-
 TEST(records_may_come_in_any_order)
 {
     put_task(5, 3, 2, VIEW_TASK_RUNNING);
