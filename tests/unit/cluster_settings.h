@@ -5,7 +5,7 @@
 #pragma once
 
 #include "proto/level/level.h"
-#include "proto/state.pb-c.h"
+#include "server/migrations/state/levels.h"
 
 enum { CURRENT_LEVEL = 0 }; /* Stands for levels_known.highest, also where a constant is needed. */
 
@@ -17,7 +17,8 @@ static inline State__Settings settings_at(uint32_t level)
     settings.region = (char *)"us-east-1";
     settings.account = (char *)"000000000000";
     settings.level = level == CURRENT_LEVEL ? levels_known.highest : level;
-    settings.guarded_default = settings.level > 1;
+    settings.guarded_default =
+        settings.level > 1 && settings_are_before(&settings, LEVEL_UNMARKED_RECORDS);
     return settings;
 }
 

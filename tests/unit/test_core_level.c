@@ -1,8 +1,7 @@
 /*
  * Tests for managers of two adjacent versions (proto/level/level.h). Three cores
  * (tests/unit/core_world.h) are upgraded one at a time. The tests pretend that level 2 introduced
- * DeleteCluster and cluster tags, and that the older program explicitly refused
- * serviceConnectDefaults.
+ * DeleteCluster and cluster tags.
  */
 #include <errno.h>
 
@@ -17,22 +16,16 @@ static const struct level_row rows[] = {
     {&command__register_worker__descriptor, "version", 2},
 };
 
-static const struct level_row refused_before[] = {
-    {&ecs__create_cluster_request__descriptor, "service_connect_defaults", 2},
-};
-
 static uint32_t versions[CORES]; /* Highest level that each manager's program supports. */
-static uint32_t strict;
 
 static void configure(struct core_config *config)
 {
     static const struct levels known[] = {
         {.highest = 1},
-        {.highest = 2, .rows = rows, .row_count = 3, .refused = refused_before, .refused_count = 1},
+        {.highest = 2, .rows = rows, .row_count = 3},
     };
 
     config->levels = known[versions[config->id - 1] - 1];
-    config->levels.strict = strict;
     config->highest_level = config->levels.highest;
 }
 
@@ -170,62 +163,6 @@ TEST(a_new_member_of_an_old_request_is_named)
                    "and m3, or start them without --max-level.");
     request.n_tags = 0;
     ask_ok(&servers[0], "CreateCluster", &request);
-}
-
-static bool has_tags(struct server *server, const char *name)
-{
-    scope(txn_abort) struct txn *txn = NULL;
-    State__Cluster *cluster = NULL;
-    bool has;
-
-    ck_assert_int_eq(env_read(server->env, &txn), 0);
-    ck_assert_int_eq(table_cluster_by_name(txn, name, &cluster), 0);
-    has = cluster->spec->n_tags > 0;
-    state__cluster__free_unpacked(cluster, NULL);
-    return has;
-}
-
-/* Older managers ignore the member, and a request must get the same response from every manager. */
-TEST(a_new_member_is_passed_over_if_older_programs_do_so)
-{
-    Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
-    Ecs__DeleteClusterRequest new_operation = ECS__DELETE_CLUSTER_REQUEST__INIT;
-    Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
-
-    strict = 2;
-    tag.key = tag.value = "k";
-    request.cluster_name = new_operation.cluster = "mine";
-    request.tags = tags;
-    request.n_tags = 1;
-    restart(&servers[0], 2);
-    ask_ok(&servers[0], "CreateCluster", &request);
-    ck_assert_ptr_eq(asked.call.request, &request);
-    run(200);
-    ck_assert(!has_tags(&servers[0], "mine"));
-    assert_refused(&servers[0], "DeleteCluster", &new_operation,
-                   "DeleteCluster has to wait until all managers support it: upgrade m2 and m3, or "
-                   "start them without --max-level.");
-    restart(&servers[1], 2);
-    restart(&servers[2], 2);
-    request.cluster_name = "later";
-    ask_ok(&servers[0], "CreateCluster", &request);
-    run(200);
-    ck_assert(has_tags(&servers[0], "later"));
-}
-
-TEST(one_that_they_refuse_is_refused_by_all)
-{
-    Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
-    Ecs__ClusterServiceConnectDefaultsRequest defaults =
-        ECS__CLUSTER_SERVICE_CONNECT_DEFAULTS_REQUEST__INIT;
-
-    strict = 2;
-    request.cluster_name = "mine";
-    request.service_connect_defaults = &defaults;
-    restart(&servers[0], 2);
-    assert_refused(&servers[0], "CreateCluster", &request,
-                   "serviceConnectDefaults of CreateCluster has to wait until all managers support "
-                   "it: upgrade m2 and m3, or start them without --max-level.");
 }
 
 static struct rpc rpc;

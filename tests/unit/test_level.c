@@ -1,7 +1,6 @@
 /* Tests which messages a cluster's level allows (proto/level/level.h). */
 #include <stdlib.h>
 
-#include "proto/application_autoscaling.pb-c.h"
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/command.pb-c.h"
@@ -22,16 +21,8 @@ static const struct level_row rows[] = {
     {&state__stop_code__descriptor, "STOP_SPOT_INTERRUPTION", 3},
     {&ecs__launch_type__value__descriptor, "EXTERNAL", 2},
 };
-static const struct level_row refused[] = {
-    {&command__stop_tasks__descriptor, "reason", 2},
-    {&ecs__scheduling_strategy__value__descriptor, "DAEMON", 2},
-};
-static const struct levels levels = {.lowest = 1,
-                                     .highest = 4,
-                                     .rows = rows,
-                                     .row_count = sizeof rows / sizeof *rows,
-                                     .refused = refused,
-                                     .refused_count = 2};
+static const struct levels levels = {
+    .lowest = 1, .highest = 4, .rows = rows, .row_count = sizeof rows / sizeof *rows};
 
 TEST(a_message_needs_only_the_level_of_the_fields_that_it_sets)
 {
@@ -147,31 +138,6 @@ TEST(a_message_is_trimmed_to_a_level)
     command__task_report__free_unpacked(report, NULL);
 }
 
-TEST(fields_that_older_programs_refuse_are_not_trimmed)
-{
-    Command__StopTasks *body = mem_new(Command__StopTasks);
-
-    command__stop_tasks__init(body);
-    body->reason = mem_string("enough");
-    level_trim(&levels, 1, &body->base);
-    ck_assert_str_eq(body->reason, "enough");
-    ck_assert_uint_eq(level_needed(&levels, &body->base, NULL), 2);
-    command__stop_tasks__free_unpacked(body, NULL);
-}
-
-TEST(a_value_that_older_programs_refuse_is_not_trimmed)
-{
-    Ecs__CreateServiceRequest *create = mem_new(Ecs__CreateServiceRequest);
-
-    ecs__create_service_request__init(create);
-    create->has_scheduling_strategy = 1;
-    create->scheduling_strategy = ECS__SCHEDULING_STRATEGY__VALUE__DAEMON;
-    level_trim(&levels, 1, &create->base);
-    ck_assert(create->has_scheduling_strategy);
-    ck_assert_uint_eq(level_needed(&levels, &create->base, NULL), 2);
-    ecs__create_service_request__free_unpacked(create, NULL);
-}
-
 static bool exists(const struct level_row *row)
 {
     const ProtobufCMessageDescriptor *message = row->type;
@@ -183,15 +149,12 @@ static bool exists(const struct level_row *row)
 
 TEST(the_table_of_known_levels_is_consistent)
 {
-    ck_assert_uint_le(levels_known.lowest, levels_known.highest);
+    ck_assert_uint_eq(levels_known.lowest, 1);
+    ck_assert_uint_eq(levels_known.previous, levels_known.highest - 1);
     for (size_t i = 0; i < levels_known.row_count; i++) {
         const struct level_row *row = &levels_known.rows[i];
 
-        ck_assert_uint_gt(row->level, 1);
-        ck_assert_uint_gt(row->level, levels_known.lowest); /* Otherwise the row is obsolete. */
-        ck_assert_uint_le(row->level, levels_known.highest);
+        ck_assert_uint_eq(row->level, levels_known.highest); /* Otherwise the row is obsolete. */
         ck_assert_msg(exists(row), "there is no %s", row->name);
     }
-    for (size_t i = 0; i < levels_known.refused_count; i++)
-        ck_assert(exists(&levels_known.refused[i]));
 }

@@ -6,6 +6,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "proto/level/level.h"
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/manager_options.h"
 #include "tests/unit/cases.h"
 
@@ -147,6 +150,7 @@ TEST(each_wrong_flag_is_named, .rows = ROWS(cases))
 
 TEST(valid_flags_are_accepted)
 {
+    scope(text_free) char *max_level = mem_format("--max-level=%u", levels_known.previous);
     char *arguments[] = {"cais manager",
                          GOOD,
                          "--api-port=1",
@@ -154,7 +158,7 @@ TEST(valid_flags_are_accepted)
                          "--map-mb=4096",
                          "--certificate-life=36h",
                          "--healthy-after-ms=0",
-                         "--max-level=0",
+                         max_level,
                          NULL};
     struct manager_options options;
 
@@ -166,7 +170,7 @@ TEST(valid_flags_are_accepted)
     ck_assert_ptr_null(options.bind); /* Not given, so a stored value may apply. */
     ck_assert_uint_eq(options.api_port, 1);
     ck_assert_uint_eq(options.peer_port, 0);
-    ck_assert_uint_eq(options.max_level, 0); /* Accepted by 0.1.0, which predates levels. */
+    ck_assert_uint_eq(options.max_level, levels_known.previous);
     ck_assert_uint_eq(options.voters, 3);
     ck_assert_uint_eq(options.map_mb, 4096);
     ck_assert_uint_eq(options.manager_lost_ms, 10000);

@@ -66,7 +66,7 @@ static json_t *parse(char *text)
 
 TEST(the_next_step_is_found, .rows = ROWS(rows))
 {
-    const struct levels program = {.release = "0.3.0", .lowest = 2, .highest = 3};
+    const struct levels program = {.release = "0.3.0", .lowest = 1, .previous = 2, .highest = 3};
     json_t *managers =
         parse(mem_format("{'level':%d,'managers':[%s]}", rows[_i].level, rows[_i].managers));
     json_t *workers = parse(mem_format("{'workers':[%s]}", rows[_i].workers));

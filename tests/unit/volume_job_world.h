@@ -8,10 +8,7 @@
 #include <stdarg.h>
 
 #include "proto/codec/json.h"
-<<<<<<< HEAD
 #include "proto/level/version.h"
-=======
->>>>>>> b770f000d (migrations: collect the code for old data in one folder)
 #include "server/api/operation.h"
 #include "server/api/render.h"
 #include "server/api/volumes/job.h"
