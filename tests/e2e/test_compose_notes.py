@@ -32,7 +32,7 @@ def test_warnings_come_first_and_notes_are_counted(project):
     warnings = ["warning: compose.yaml:3", "warning: compose.yaml:2", "   also: compose.yaml:3", ""]
     assert messages(project, "up", "--dry-run") == [*warnings, "note: 2 harmless notes are not shown; `up --notes` shows all"]
     assert messages(project, "up", "--dry-run", "--notes") == [*warnings, "note: compose.yaml:2", "note: compose.yaml:3"]
-    assert messages(project, "config") == ["note: compose.yaml:3"]
+    assert messages(project, "config") == ["warning: compose.yaml:3", ""]
     result = project.up("--dry-run")
     assert len(result["notes"]) == 5
     assert result["importantNotes"] == [note for note in result["notes"] if "attach" not in note]

@@ -56,8 +56,6 @@ static int up_main(int argc, char **argv)
          FLAG_AT(&run.options.removes_orphans)},
         {"renew-anon-volumes", NULL, "Delete anonymous volumes, and restart their services",
          FLAG_AT(&run.options.renews_volumes), .letter = 'V'},
-        {"upgrade", NULL, "Give a project of version 0.3.0 the current rules",
-         FLAG_AT(&run.options.upgrades)},
         {"dry-run", NULL, "Check the files against the cluster, and change nothing",
          FLAG_AT(&run.options.is_dry_run)},
         {"notes", NULL, "Also print the harmless notes about differences from Docker",
@@ -66,6 +64,7 @@ static int up_main(int argc, char **argv)
          .letter = 'd'},
         {"wait", NULL, "The same as --detach", FLAG_AT(&is_default)},
         {"no-color", NULL, "Print no colours (the default)", FLAG_AT(&is_default)},
+        {"upgrade", NULL, "Give the project the current rules (the default)", FLAG_AT(&is_default)},
         compose_quiet_pull_flag(&is_default),
         compose_timeout_flag(&run),
     };
@@ -95,7 +94,7 @@ static int up_main(int argc, char **argv)
         plan_select(&run.plan, names[i], !omits_dependencies);
         set_add(run.options.named, names[i]);
     }
-    deploy_build_plan(&run.plan, run.contact, &run.options, counts);
+    plan_build(&run.plan, counts);
     compose_print_notes(&run);
     deploy_init(&run.deploy, &run.plan, run.contact, &run.options);
     deploy_up(&run.deploy);
@@ -121,7 +120,7 @@ static json_t *own_volumes(struct project *project)
 
 static int down_main(int argc, char **argv)
 {
-    scope(compose_run_fini) struct compose_run run = {.notes = COMPOSE_NOTES};
+    scope(compose_run_fini) struct compose_run run = {.notes = COMPOSE_WARNINGS_AND_NOTES};
     bool with_volumes = false;
     const char *images = NULL;
     const struct flag flags[] = {
@@ -215,7 +214,7 @@ static int compose_logs_main(int argc, char **argv)
 
 static int config_main(int argc, char **argv)
 {
-    scope(compose_run_fini) struct compose_run run = {.notes = COMPOSE_NOTES};
+    scope(compose_run_fini) struct compose_run run = {.notes = COMPOSE_WARNINGS_AND_NOTES};
     scope(buffer_fini) struct buffer text = {0};
     const char *format = "yaml";
     const struct flag flag = {"format", "FORMAT", "yaml (the default) or json", FLAG_AT(&format)};

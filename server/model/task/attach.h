@@ -5,8 +5,5 @@
  */
 #pragma once
 
-#include "server/model/task/channel.h"
-
 #define ATTACH_LABEL     "cais.attach"
 #define ATTACH_REASON    "Waiting for a client to attach" /* The container's `reason` meanwhile. */
-#define ATTACH_ATTRIBUTE CHANNEL_ATTRIBUTE                /* Both came with version 0.4.0. */

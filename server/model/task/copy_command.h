@@ -9,7 +9,4 @@
  */
 #pragma once
 
-#include "server/model/task/channel.h"
-
 #define COPY_COMMAND   "cais:copy"
-#define COPY_ATTRIBUTE CHANNEL_ATTRIBUTE /* Of workers that know it: both came with 0.4.0. */

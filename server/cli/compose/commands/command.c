@@ -68,7 +68,7 @@ struct flag compose_routes_flag(struct compose_run *run)
 {
     return (struct flag){"close-middleware-routes", NULL,
                          "Respond with 503 at Traefik's routers that have middlewares",
-                         FLAG_AT(&run->options.closes_routes)};
+                         FLAG_AT(&run->closes_routes)};
 }
 
 bool compose_find_cluster(struct compose_run *run)
@@ -80,14 +80,14 @@ bool compose_find_cluster(struct compose_run *run)
     if (project_failed(&run->project))
         return false;
     plan_init(&run->plan, &run->project, contact_is_lab(run->contact));
+    run->plan.closes_routes = run->closes_routes;
     return true;
 }
 
 void compose_print_notes(struct compose_run *run)
 {
-    if (run->notes != COMPOSE_NOTES)
-        notes_print_warnings(&run->project);
-    if (run->notes == COMPOSE_NOTES || run->notes == COMPOSE_WARNINGS_AND_NOTES)
+    notes_print_warnings(&run->project);
+    if (run->notes == COMPOSE_WARNINGS_AND_NOTES)
         notes_print(&run->project);
 }
 

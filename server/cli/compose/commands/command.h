@@ -16,7 +16,6 @@ enum compose_notes {
     COMPOSE_WARNINGS,
     COMPOSE_WARNINGS_AND_COUNT, /* At the end, the number of the other notes. */
     COMPOSE_WARNINGS_AND_NOTES,
-    COMPOSE_NOTES, /* Warnings look like other notes, as in version 0.3.0. */
 };
 
 /* One run of a command. It starts zeroed. */
@@ -27,6 +26,7 @@ struct compose_run {
     struct deploy_options options;
     const char *timeout;
     bool json;
+    bool closes_routes; /* As in compose_plan. */
     struct project project;
     struct compose_plan plan;
     struct contact *contact;

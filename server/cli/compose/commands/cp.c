@@ -137,14 +137,6 @@ static int run_with_pipe(struct compose_run *run, struct transfer *transfer, con
     return code;
 }
 
-/* Such a worker runs COPY_COMMAND as a program, and the exit code depends on its OCI runtime. */
-static bool has_old_worker(struct deploy *deploy, const json_t *task)
-{
-    return !array_find(call_attributes(deploy, COPY_ATTRIBUTE), "targetId",
-                       text_at(task, "containerInstanceArn")) &&
-           !project_failed(deploy->project);
-}
-
 /* Return whether it has succeeded. */
 static bool copy_with(struct compose_run *run, struct transfer *transfer, const json_t *task)
 {
@@ -152,9 +144,8 @@ static bool copy_with(struct compose_run *run, struct transfer *transfer, const 
                                                             : run_with_pipe(run, transfer, task);
 
     if (code != EXIT_DONE)
-        project_error(&run->project, transfer->service, "the copy %s the task %s has failed%s",
-                      transfer->is_upload ? "to" : "from", short_id(text_at(task, "taskArn")),
-                      has_old_worker(&run->deploy, task) ? ": its worker needs version 0.4.0" : "");
+        project_error(&run->project, transfer->service, "the copy %s the task %s has failed",
+                      transfer->is_upload ? "to" : "from", short_id(text_at(task, "taskArn")));
     return code == EXIT_DONE;
 }
 

@@ -35,8 +35,8 @@ static json_t *prepare(struct compose_run *run, const struct selection *selectio
     project_read(&run->project, &run->read);
     if (!compose_find_cluster(run))
         return NULL;
-    run->options.closes_routes = true; /* No route is deployed. */
-    deploy_build_plan(&run->plan, run->contact, &run->options, NULL);
+    run->plan.closes_routes = true; /* No route is deployed. */
+    plan_build(&run->plan, NULL);
     json_object_clear(run->project.notes); /* They are about `up`. */
     json_object_clear(run->project.warnings);
     for (size_t i = 0; i < selection->count; i++)
@@ -139,7 +139,7 @@ static const char *skip_reason(struct deploy *deploy, const struct plan_service 
         return "its image is built";
     if (service->database)
         return "a replicated database keeps its image";
-    if (!pin_applies(deploy->plan, service))
+    if (!pin_applies(service))
         return "its image is named by a digest";
     if (text_equals(policy ? policy : service->pull_policy, "never"))
         return "its pull_policy is never";
@@ -179,10 +179,6 @@ int compose_pull_main(int argc, char **argv)
     if (policy && !text_equals(policy, "always") && !text_equals(policy, "missing"))
         return cli_misused(run.program, "--policy must be always or missing");
     selected = prepare(&run, &selection);
-    if (selected && run.plan.is_legacy)
-        project_error(&run.project, NULL,
-                      "a project with the rules of version 0.3.0 pulls only with up "
-                      "--force-recreate; up --upgrade gives it the current rules");
     if (project_failed(&run.project))
         return compose_finish_change(&run, NULL, NULL);
     foreach_service (service, &run.plan) {

@@ -185,20 +185,12 @@ static struct plan_service *plan_one_off(struct compose_run *run, const struct o
     if (project_failed(project))
         return NULL;
     plan_select(&run->plan, name, !one_off->omits_dependencies);
-    deploy_build_plan(&run->plan, run->contact, &run->options, NULL);
+    plan_build(&run->plan, NULL);
     service = plan_find(&run->plan, name);
     if (project_failed(project))
         return NULL;
-    if (run->plan.is_legacy && value_at(service->model, "ports"))
-        return project_error(
-            project, NULL,
-            "a project with the rules of version 0.3.0 publishes only its services' ports");
     set_text(service->definition, "family",
              pool_format(project, "%s" ONE_OFF_SUFFIX, service->ecs_name));
-    if (!one_off->command.is_detached)
-        json_array_append_new(value_at(service->request, "placementConstraints"),
-                              json_pack("{s:s, s:s}", "type", "memberOf", "expression",
-                                        "attribute:" ATTACH_ATTRIBUTE " exists"));
     return service;
 }
 

@@ -23,19 +23,12 @@ static void require_attribute(struct deploy *deploy, const char *name, const cha
 
 static void check_workers(struct deploy *deploy)
 {
-    if (!deploy->plan->is_legacy && cluster_has_old_workers(deploy))
-        project_warn(
-            deploy->project, deploy->project->name,
-            "workers of version 0.3.0 keep no host name, pinned image or image's VOLUME, and run "
-            "health checks with ECS's timing, and not those of images: upgrade them");
     require_attribute(
         deploy, SECURITY_GROUPS_ATTRIBUTE,
         deploy->plan->is_lab
             ? "this lab runs no containers: start it as root, or inside /usr/share/cais/rootless"
             : "no worker of the default cluster runs containers with security groups: see `cais "
               "worker --check`");
-    require_attribute(deploy, WORKER_ATTRIBUTE,
-                      "all workers with containers are of version 0.2.0 or older: upgrade them");
     if (json_object_size(deploy->plan->resources[KIND_BALANCER]) > 0)
         require_attribute(
             deploy, BALANCER_ATTRIBUTE,
@@ -74,8 +67,8 @@ static void check_sizes(struct deploy *deploy, json_t *volumes)
         else if (json_array_size(call_attributes(deploy, VOLUME_SIZE_ATTRIBUTE)) == 0 &&
                  !project_failed(deploy->project))
             project_error(deploy->project, origin,
-                          "no worker can limit a volume's size, which needs version 0.4.0, loop "
-                          "devices and mkfs.ext4: provide those, or remove this key");
+                          "no worker can limit a volume's size, which needs loop devices "
+                          "and mkfs.ext4: provide those, or remove this key");
     }
 }
 
@@ -112,9 +105,8 @@ static void check_data(struct deploy *deploy)
         if (array_find(volumes, "name", volume.key))
             project_error(project, json_string_value(volume.value),
                           "this path now has files, which would hide the data in the volume %s: "
-                          "move them away, or remove it with `cais volumes remove %s`%s",
-                          volume.key, volume.key,
-                          deploy->plan->is_legacy ? ". With --upgrade, both can stay" : "");
+                          "move them away, or remove it with `cais volumes remove %s`",
+                          volume.key, volume.key);
     foreach_member (volume, deploy->plan->unused_volumes)
         if (array_find(volumes, "name", volume.key))
             project_warn(project, json_string_value(volume.value),

@@ -272,10 +272,6 @@ void copies_check(struct deploy *deploy)
 
         if (json_array_size(service->copies) == 0)
             continue;
-        if (!volumes && json_array_size(call_attributes(deploy, SECRET_ARCHIVES_ATTRIBUTE)) == 0 &&
-            !project_failed(deploy->project))
-            project_error(deploy->project, text_at(service->copies, "0.origin"),
-                          "needs a worker of version 0.4.0 or later: upgrade the workers");
         volumes = volumes ? volumes : volumes_list(deploy);
         earlier = definition_current(deploy, service);
         foreach_item (copy, service->copies)

@@ -12,7 +12,6 @@
 #include "server/cli/compose/deploy/steps.h"
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
-#include "server/model/task/channel.h"
 #include "server/model/task/database_tags.h"
 #include "server/system/clock.h"
 
@@ -98,7 +97,7 @@ static const char *origin_of(struct deploy *deploy, const struct plan_service *s
 
 static void check_zones(struct deploy *deploy, const struct plan_service *service)
 {
-    json_t *usable = call_attributes(deploy, CHANNEL_ATTRIBUTE),
+    json_t *usable = call_attributes(deploy, WORKER_ATTRIBUTE),
            *zones = pool_pack(deploy->project, "{}");
 
     foreach_item (worker, call_attributes(deploy, "ecs.availability-zone"))
@@ -106,7 +105,7 @@ static void check_zones(struct deploy *deploy, const struct plan_service *servic
             set_add(zones, text_at(worker, "value"));
     if (json_object_size(zones) < ZONES_MIN && !project_failed(deploy->project))
         project_error(deploy->project, origin_of(deploy, service),
-                      "needs workers of version 0.4.0 or later in three zones, and %zu have one: "
+                      "needs workers with containers in three zones, and %zu have one: "
                       "add workers, or remove this key",
                       json_object_size(zones));
 }

@@ -7,6 +7,7 @@
 #include "server/cli/compose/deploy/copies.h"
 #include "server/cli/compose/deploy/pins.h"
 #include "server/cli/compose/deploy/sidecars.h"
+#include "server/cli/compose/deploy/store.h"
 #include "server/model/task/docker_labels.h"
 #include "server/system/random_bytes.h"
 
@@ -239,8 +240,7 @@ static json_t *ensure(struct deploy *deploy, const struct plan_service *service,
     if (service->build)
         json_array_append_new(tags,
                               json_pack("{s:s, s:s}", "key", BUILD_TAG, "value", service->build));
-    if (!deploy->plan->is_legacy)
-        json_array_append_new(tags, json_pack("{s:s, s:s}", "key", RULES_TAG, "value", "0.4"));
+    json_array_append_new(tags, json_pack("{s:s, s:s}", "key", RULES_TAG, "value", RULES));
     json_object_set(request, "tags", tags);
     digest = pool_digest(project, request, DIGEST_DIGITS);
     for (size_t i = 0; i < sizeof candidates / sizeof *candidates; i++) {
@@ -340,5 +340,5 @@ void definitions_prune(struct deploy *deploy, bool keeps_pins)
         prune_family(deploy, json_string_value(family), keeps_pins, used);
     prune_secrets(deploy, used);
     if (!project_failed(deploy->project))
-        images_prune(deploy, used);
+        store_prune(deploy, used);
 }

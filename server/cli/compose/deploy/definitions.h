@@ -7,7 +7,11 @@
 #include "server/cli/compose/deploy/calls.h"
 
 #define BUILD_TAG "compose:build" /* A definition's plan_service.build. */
-#define RULES_TAG "compose:rules" /* On definitions of a plan that is not legacy. */
+
+/* Names the rules by which a definition was planned. It is part of the definition's digest, so
+ * another value would replace the tasks of all projects. */
+#define RULES_TAG "compose:rules"
+#define RULES     "0.4"
 
 /* Return the response of DescribeTaskDefinition with tags, or NULL if the project has no such one.
  */
@@ -50,16 +54,9 @@ void logins_apply(struct deploy *deploy);
  * the last pinned one that a removed service had stays, inactive. */
 void definitions_prune(struct deploy *deploy, bool keeps_pins);
 
-/* legacy.c: return the value for compose_plan.is_legacy. */
-bool project_is_legacy(struct deploy *deploy);
-bool cluster_has_low_level(struct deploy *deploy);
-bool cluster_has_old_workers(struct deploy *deploy);
-
-/* images.c: check that images can be built and delivered; do that; remove those that are not in the
- * set `used`. */
+/* images.c: check that images can be built and delivered, and do that. */
 void images_check(struct deploy *deploy);
 void images_apply(struct deploy *deploy);
-void images_prune(struct deploy *deploy, json_t *used);
 
 /* Build and deliver the images of a set of services, with a list of more arguments for the builder.
  * `pushes` also pushes each to its service's `image`. */

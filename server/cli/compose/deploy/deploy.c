@@ -69,30 +69,8 @@ static bool start_over(struct deploy *deploy, unsigned *attempts)
     sleep(*attempts);
     json_object_clear(errors);
     deploy->attributes = deploy->definitions = deploy->families = deploy->pins = NULL;
-    if (deploy->services)
-        services_list(deploy);
+    services_list(deploy);
     return true;
-}
-
-void deploy_build_plan(struct compose_plan *plan, struct contact *contact,
-                       const struct deploy_options *options, json_t *scales)
-{
-    struct project *project = plan->project;
-    struct deploy deploy = {
-        .project = project, .contact = contact, .plan = plan, .options = *options};
-    unsigned attempts = 0;
-    json_t *call_errors;
-
-    do
-        plan->is_legacy = project_is_legacy(&deploy);
-    while (start_over(&deploy, &attempts));
-    /* Errors in the files come first, and are reported even if the cluster does not respond. */
-    call_errors = project->errors;
-    project->errors = pool_pack(project, "{}");
-    plan->closes_routes = options->closes_routes;
-    plan_build(plan, scales);
-    if (!project_failed(project))
-        project->errors = call_errors;
 }
 
 static void attempt_up(struct deploy *deploy)

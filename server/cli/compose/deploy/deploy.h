@@ -12,12 +12,11 @@
 #define CLUSTER "default"
 
 struct deploy_options {
-    bool rebuilds, never_builds, recreates, removes_orphans, is_dry_run, upgrades, renews_volumes;
+    bool rebuilds, never_builds, recreates, removes_orphans, is_dry_run, renews_volumes;
     const char *pull_policy; /* Overrides those of the services. May be NULL. */
     bool removes_images;     /* Also the latest builds, once no service uses them. */
     uint32_t timeout_s;
     bool creates_volumes; /* External ones may be missing. */
-    bool closes_routes;   /* As in compose_plan. */
     json_t *named;        /* The set of services on the command line. Empty or NULL means all. */
 };
 
@@ -45,10 +44,6 @@ struct deploy {
     bool was_answered;
     bool may_retry; /* The error is temporary, as in a change of leader or an overload. */
 };
-
-/* Set the empty plan's `is_legacy` from the cluster, and call plan_build(). */
-void deploy_build_plan(struct compose_plan *plan, struct contact *contact,
-                       const struct deploy_options *options, json_t *scales);
 
 /* Borrows the plan and the contact for its lifetime. Lists the project's services. */
 void deploy_init(struct deploy *deploy, struct compose_plan *plan, struct contact *contact,

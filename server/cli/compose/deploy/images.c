@@ -10,10 +10,8 @@
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/store.h"
-#include "server/cli/compose/read/scalars.h"
 #include "server/cli/compose/read/variables.h"
 #include "server/system/spawn.h"
-#include "storage/files/directory.h"
 #include "storage/files/file.h"
 
 #define ARCHIVE "docker-archive:"
@@ -92,59 +90,15 @@ static void save(struct project *project, const char *id, const char *path)
 
 /* ---- delivery */
 
-enum delivery {
-    DELIVERY_STORE,    /* The managers store the image. */
-    DELIVERY_REGISTRY, /* The builder pushes it to the operator's registry. */
-    DELIVERY_FILE,     /* The workers of a local lab read it from its directory, as in 0.3.0. */
-};
-
-static const char *archive_dir(struct deploy *deploy)
+/* Return whether images go to the operator's registry, and not to the managers' store. A push needs
+ * an endpoint. */
+static bool uses_registry(struct deploy *deploy)
 {
-    scope(text_free) char *manager = realpath(contact_target(deploy->contact, 0), NULL);
+    const json_t *response = contact_is_local(deploy->contact)
+                                 ? NULL
+                                 : call_unless(deploy, "*", CAIS "ListSettings", "{}");
 
-    if (!manager || !deploy->plan->is_lab)
-        return NULL;
-    return path_clean(deploy->project, pool_format(deploy->project, "%s/../compose/%s", manager,
-                                                   deploy->project->name));
-}
-
-static bool uses_files(struct deploy *deploy)
-{
-    return deploy->plan->is_legacy && archive_dir(deploy);
-}
-
-/* A push needs an endpoint. If the caller may not read the settings, a project of 0.3.0 must have
- * had a registry. */
-static enum delivery choose_delivery(struct deploy *deploy)
-{
-    const json_t *response;
-
-    if (contact_is_local(deploy->contact))
-        return uses_files(deploy) ? DELIVERY_FILE : DELIVERY_STORE;
-    response = call_unless(deploy, "*", CAIS "ListSettings", "{}");
-    if (!response)
-        return deploy->plan->is_legacy ? DELIVERY_REGISTRY : DELIVERY_STORE;
-    return value_at(array_find(value_at(response, "settings"), "name", "registry"), "value")
-               ? DELIVERY_REGISTRY
-               : DELIVERY_STORE;
-}
-
-static const char *deliver_file(struct deploy *deploy, const char *id)
-{
-    struct project *project = deploy->project;
-    const char *dir = archive_dir(deploy), *path = pool_format(project, "%s/%s.tar", dir, id),
-               *draft = pool_format(project, "%s.new", path);
-
-    if (access(path, F_OK) < 0) {
-        unlink(draft);
-        if (directory_make(dir) < 0)
-            return project_error(project, NULL, "cannot create %s", dir);
-        save(project, id, draft);
-        if (!project_failed(project) && link(draft, path) < 0)
-            project_error(project, path, "%s", strerror(errno));
-        unlink(draft);
-    }
-    return pool_format(project, ARCHIVE "%s", path);
+    return value_at(array_find(value_at(response, "settings"), "name", "registry"), "value");
 }
 
 static const char *deliver_to_registry(struct deploy *deploy, const char *id, const char *name)
@@ -211,11 +165,6 @@ static void check_build(struct deploy *deploy, const json_t *image)
     else if (!find_builder(project))
         project_error(project, origin,
                       "needs podman, buildah or docker in PATH (COMPOSE_BUILDER chooses one)");
-    else if (deploy->plan->is_legacy && choose_delivery(deploy) == DELIVERY_STORE &&
-             cluster_has_low_level(deploy))
-        project_error(project, origin,
-                      "managers store images only after all of them are upgraded. Until then, this "
-                      "needs the setting registry, and --endpoint");
 }
 
 static void build_and_deliver(struct deploy *deploy, const char *name, json_t *arguments)
@@ -235,17 +184,12 @@ static void build_and_deliver(struct deploy *deploy, const char *name, json_t *a
     deploy_report(service, "building its image");
     arguments = arguments ? pool_keep(project, json_copy(arguments)) : pool_pack(project, "[]");
     /* In their default format, podman and buildah omit HEALTHCHECK. */
-    if (!deploy->plan->is_legacy && !text_equals(find_builder(project), "docker"))
+    if (!text_equals(find_builder(project), "docker"))
         json_array_append_new(arguments, json_string("--format=docker"));
     id = build(project, image, arguments, dir);
-    if (id) {
-        const enum delivery delivery = choose_delivery(deploy);
-
-        reference = delivery == DELIVERY_FILE ? deliver_file(deploy, id)
-                    : delivery == DELIVERY_REGISTRY
-                        ? deliver_to_registry(deploy, id, name)
-                        : deliver_to_store(deploy, id, name, service, dir);
-    }
+    if (id)
+        reference = uses_registry(deploy) ? deliver_to_registry(deploy, id, name)
+                                          : deliver_to_store(deploy, id, name, service, dir);
     rmdir(dir);
     set_text(deploy->ids, plan_key(project, KIND_IMAGE, name), reference);
 }
@@ -267,7 +211,7 @@ static const char *find_deployed(struct deploy *deploy, const struct plan_servic
 static void find_earlier_build(struct deploy *deploy, const struct plan_service *service)
 {
     const char *deployed = find_deployed(deploy, service),
-               *latest = uses_files(deploy) ? NULL : repository_find(deploy, service->build);
+               *latest = repository_find(deploy, service->build);
     const bool is_current =
         !latest || (deployed && text_ends_with(deployed, latest + strlen(deploy->repository)));
 
@@ -284,7 +228,7 @@ static bool always_builds(const struct deploy *deploy, const char *name)
     foreach_service (service, deploy->plan)
         if (text_equals(service->build, name) &&
             text_equals(text_at(service->model, "pull_policy"), "build"))
-            return !deploy->plan->is_legacy && !deploy->options.never_builds;
+            return !deploy->options.never_builds;
     return false;
 }
 
@@ -312,10 +256,6 @@ void images_build(struct deploy *deploy, const json_t *services, json_t *argumen
     foreach_service (service, deploy->plan) {
         if (!value_at(service->model, "build") || !json_object_get(services, service->name))
             continue;
-        if (uses_files(deploy))
-            project_error(
-                project, NULL,
-                "in a lab, a project with the rules of version 0.3.0 is built only by up --build");
         check_build(deploy, json_object_get(deploy->plan->resources[KIND_IMAGE], service->build));
         if (project_failed(project))
             return;
@@ -326,18 +266,4 @@ void images_build(struct deploy *deploy, const json_t *services, json_t *argumen
                         NULL);
         deploy_changed(deploy, service->name, "its image is built");
     }
-}
-
-void images_prune(struct deploy *deploy, json_t *used)
-{
-    const char *path = archive_dir(deploy);
-    scope(directory_close) DIR *dir = NULL;
-
-    store_prune(deploy, used);
-    if (!path || directory_open(path, &dir) < 0)
-        return;
-    for (const char *name; (name = directory_read(dir, NULL));)
-        if (!json_object_get(used, pool_format(deploy->project, ARCHIVE "%s/%s", path, name)))
-            unlinkat(dirfd(dir), name, 0);
-    rmdir(path);
 }

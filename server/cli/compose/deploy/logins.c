@@ -88,7 +88,7 @@ void logins_apply(struct deploy *deploy)
         const json_t *login;
 
         /* Docker's official images are never private. */
-        if (deploy->plan->is_legacy || service->database || !repository ||
+        if (service->database || !repository ||
             text_starts_with(repository, DOCKER_HUB "/library/"))
             continue;
         host = text_at(pool_split(project, repository, '/'), "0");

@@ -11,11 +11,11 @@
 #define PULLED_TAG "compose:pulled" /* "DIGEST SECONDS": the last pull of its image, and when. */
 #define IMAGE_PATH "taskDefinition.containerDefinitions.0.image"
 
-bool pin_applies(const struct compose_plan *plan, const struct plan_service *service)
+bool pin_applies(const struct plan_service *service)
 {
     const char *image = text_at(service->container, "image");
 
-    return !plan->is_legacy && !service->database && image && !strstr(image, "@sha256:");
+    return !service->database && image && !strstr(image, "@sha256:");
 }
 
 static const char *image_of(const struct plan_service *service)
@@ -127,7 +127,7 @@ void pins_read(struct deploy *deploy)
 
     deploy->pins = pool_pack(deploy->project, "{}");
     foreach_service (service, deploy->plan) {
-        json_t *pin = pin_applies(deploy->plan, service)
+        json_t *pin = pin_applies(service)
                           ? read_pin(deploy, last_with_image(deploy, service))
                           : NULL;
 
@@ -137,7 +137,7 @@ void pins_read(struct deploy *deploy)
     foreach_service (service, deploy->plan) {
         json_t *shared = json_object_get(by_image, image_of(service));
 
-        if (pin_applies(deploy->plan, service) && !json_object_get(deploy->pins, service->name))
+        if (pin_applies(service) && !json_object_get(deploy->pins, service->name))
             json_object_set(deploy->pins, service->name,
                             shared ? shared : read_omitted_pin(deploy, image_of(service)));
     }
@@ -176,8 +176,7 @@ void pin_request(struct deploy *deploy, const struct plan_service *service, json
 
 /* ---- pulling */
 
-/* Start a task that only resolves the service's image, and return its description. An older worker
- * tries to run it, and finds no program. */
+/* Start a task that only resolves the service's image, and return its description. */
 static const json_t *start_resolving(struct deploy *deploy, const struct plan_service *service)
 {
     enum { RESERVATION_MIB = 16 };
@@ -214,8 +213,6 @@ static const char *await_digest(struct deploy *deploy, const char *image, const 
 
     if (digest || project_failed(deploy->project))
         return digest;
-    if (reason && strstr(reason, "/.cais-no-program"))
-        reason = "its worker is older than version 0.4.0";
     return project_error(deploy->project, NULL, "cannot pull %s: %s", image,
                          reason ? reason : "the task is gone");
 }
@@ -227,7 +224,7 @@ static void record_pull(struct deploy *deploy, const char *image, const char *di
     foreach_service (service, deploy->plan) {
         json_t *described;
 
-        if (!pin_applies(deploy->plan, service) || !text_equals(image_of(service), image))
+        if (!pin_applies(service) || !text_equals(image_of(service), image))
             continue;
         described = last_with_image(deploy, service);
         deploy_report(service->name,
@@ -247,7 +244,7 @@ void pins_pull(struct deploy *deploy, json_t *names)
     if (!deploy->pins)
         pins_read(deploy);
     foreach_service (service, deploy->plan)
-        if (pin_applies(deploy->plan, service) &&
+        if (pin_applies(service) &&
             (!names || json_object_get(names, service->name)) &&
             !json_object_get(tasks, image_of(service)))
             set_text(tasks, image_of(service),
@@ -277,9 +274,5 @@ void pins_pull_due(struct deploy *deploy)
                     (after_s > 0 && now_s - json_integer_value(value_at(pin, "1")) >= after_s)))
             set_add(names, service->name);
     }
-    if (deploy->plan->is_legacy && plan_pull_period(deploy->options.pull_policy) != PULL_NEVER)
-        project_warn(deploy->project, "--pull",
-                     "with the rules of version 0.3.0, only new deployments pull their images: "
-                     "add --force-recreate or --upgrade");
     pins_pull(deploy, names);
 }

@@ -11,7 +11,7 @@
 #include "server/cli/compose/deploy/calls.h"
 
 /* Return whether the service's image is one that is pinned. */
-bool pin_applies(const struct compose_plan *plan, const struct plan_service *service);
+bool pin_applies(const struct plan_service *service);
 
 /* Return the digest that the service is to run, or NULL if its tag is yet to be resolved. */
 const char *pin_of(struct deploy *deploy, const struct plan_service *service);

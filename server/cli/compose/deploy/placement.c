@@ -348,17 +348,15 @@ static void try_service(struct trial *trial, const struct plan_service *service,
     }
 }
 
-/* Version 0.3.0 waited for a worker, and its projects may count on one that joins meanwhile. */
 static void report(const struct trial *trial)
 {
     const struct deploy *deploy = trial->deploy;
-    const bool waits = trial->may_grow || (deploy->plan->is_legacy && !deploy->options.is_dry_run);
 
     foreach_member (worker, trial->fixes)
         json_array_append_new(trial->problems,
                               json_pack("[n, s]", fix_text(deploy, worker.key, worker.value)));
     foreach_item (problem, trial->problems) {
-        if (waits)
+        if (trial->may_grow)
             project_warn(deploy->project, text_at(problem, "0"), "%s", text_at(problem, "1"));
         else
             project_error(deploy->project, text_at(problem, "0"), "%s", text_at(problem, "1"));

@@ -129,16 +129,6 @@ static void give_up(struct deploy *deploy, const struct progress *progress, cons
                   progress->service->ecs_name, contact_flags_text(deploy->contact));
 }
 
-/* A legacy project repeats a program that has finished its work. */
-static bool has_finished(const struct plan_service *service, const char *error)
-{
-    const char *code = error ? strstr(error, ", exit code ") : NULL,
-               *policy = text_at(service->model, "restart");
-
-    return code && text_starts_with(code, ", exit code 0") && !service->is_daemon &&
-           !text_equals(policy, "always") && !text_equals(policy, "unless-stopped");
-}
-
 /* One failure is not enough, however long its replacement takes to become healthy. */
 static bool keeps_failing(const struct progress *progress, const json_t *condition)
 {
@@ -172,9 +162,6 @@ static void check_failure(struct deploy *deploy, struct progress *progress, cons
     else if (progress->service->is_server && reply_number(condition, "completedTasks") > 0)
         give_up(deploy, progress, "exits with code 0, and is not restarted",
                 "it has ports or a healthcheck, so its program should keep running");
-    else if (deploy->plan->is_legacy && failing && has_finished(progress->service, error))
-        give_up(deploy, progress, "exits with code 0, and is restarted each time",
-                "add `restart: \"no\"` to run it once");
     else if (failing && !(progress->may_roll_back && problem_text(condition, "TASKS_FAILING")) &&
              keeps_failing(progress, condition))
         give_up(deploy, progress, "keeps failing, and is restarted each time", failing);
@@ -208,41 +195,20 @@ static bool is_proven(struct progress *progress, const json_t *condition)
     return !progress->doubted_ms || clock_steady_ms() - progress->doubted_ms >= PROOF_MS;
 }
 
-/* The caller frees the result. */
-static char *counts_text(const struct compose_plan *plan, const struct plan_service *service,
-                         json_int_t running, json_int_t desired)
-{
-    const json_t *port = value_at(service->container, "portMappings.0.containerPort");
-
-    if (running == 0 || !plan->is_legacy || json_array_size(service->addresses) == 0)
-        return mem_format("%lld of %lld running", running, desired);
-    return mem_format("%lld of %lld running; the load balancer checks port %lld", running, desired,
-                      json_integer_value(port));
-}
-
 /* Say no more than the checks prove. */
 static const char *ready_text(struct deploy *deploy, const struct plan_service *service,
                               const json_t *condition)
 {
-    static const char unproven[] = "running; without a healthcheck, nothing shows that it works";
-
     if (reply_number(condition, "completedTasks") > 0 &&
         reply_number(condition, "desiredCount") == 0)
         return "completed";
     if (problem_text(condition, "ERRORS"))
         return "running, but recent requests failed";
-    if (!deploy->plan->is_legacy) /* The check may be the image's. */
-        return has_own_check(service) ||
-                       array_find(service_tasks(deploy, service), "healthStatus", "HEALTHY")
-                   ? "ready"
-                   : unproven;
-    if (value_at(service->container, "healthCheck") ||
-        array_find(service->addresses, "scheme", "http") ||
-        array_find(service->addresses, "scheme", "https"))
+    /* The check may be the image's. */
+    if (has_own_check(service) ||
+        array_find(service_tasks(deploy, service), "healthStatus", "HEALTHY"))
         return "ready";
-    return is_checked(service)
-               ? "accepts connections; without a healthcheck, nothing shows that it works"
-               : unproven;
+    return "running; without a healthcheck, nothing shows that it works";
 }
 
 /* Deploy the service again if its new task waits for other volumes. Return whether it does. */
@@ -267,7 +233,7 @@ static void watch_service(struct deploy *deploy, struct progress *progress)
                      desired = reply_number(condition, "desiredCount");
     const char *obstacle = obstacle_of(condition);
     const bool was_ready = progress->phase == PHASE_READY;
-    scope(text_free) char *counts = counts_text(deploy->plan, progress->service, running, desired);
+    scope(text_free) char *counts = mem_format("%lld of %lld running", running, desired);
 
     check_failure(deploy, progress, condition);
     if (project_failed(deploy->project) || adapt_volumes(deploy, progress, condition))

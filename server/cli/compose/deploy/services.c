@@ -155,7 +155,7 @@ static bool has_completed(struct deploy *deploy, const struct plan_service *serv
         reply_number(request, "desiredCount") - reply_number(actual, "desiredCount");
     json_auto_t *conditions = NULL;
 
-    if (deploy->plan->is_legacy || service->is_server || missing <= 0 ||
+    if (service->is_server || missing <= 0 ||
         !value_at(actual, "events.0") || differs(actual, request, "desiredCount"))
         return false;
     conditions =
@@ -175,7 +175,7 @@ static void stop_surplus_unhealthy(struct deploy *deploy, const struct plan_serv
 {
     json_int_t surplus = running - reply_number(service->request, "desiredCount");
 
-    if (deploy->plan->is_legacy || service->is_daemon || surplus <= 0)
+    if (service->is_daemon || surplus <= 0)
         return;
     foreach_item (task, service_tasks(deploy, service))
         if (array_find(value_at(task, "containers"), "healthStatus", "UNHEALTHY") && surplus-- > 0)

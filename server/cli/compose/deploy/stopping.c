@@ -83,13 +83,12 @@ void service_check_stop(struct deploy *deploy, const char *service)
                       path.key, plan_ecs_name(deploy->project, service));
 }
 
-/* This does not depend on --upgrade, because a plain `up` continues a partial upgrade. */
 void services_check_upgrade(struct deploy *deploy)
 {
     json_t *lost = pool_pack(deploy->project, "{}"); /* No call is sent after the first error. */
 
     foreach_service (service, deploy->plan) {
-        const json_t *in_use = deploy->plan->is_legacy ? NULL : definition_in_use(deploy, service);
+        const json_t *in_use = definition_in_use(deploy, service);
 
         if (in_use && !tag_value(value_at(in_use, "tags"), RULES_TAG) && !service->is_one_off &&
             !json_is_true(value_at(service->model, STATELESS_KEY)) &&

@@ -13,7 +13,8 @@
  */
 void service_check_stop(struct deploy *deploy, const char *service);
 
-/* Refuse the same loss for the planned services that leave the rules of version 0.3.0. */
+/* Refuse the same loss for the planned services whose definition has no RULES_TAG. Such a one keeps
+ * anonymous volumes in its task, which `up` is about to replace. */
 void services_check_upgrade(struct deploy *deploy);
 
 /* Begin to stop the service. Return false if it was stopped already. */

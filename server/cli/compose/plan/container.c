@@ -128,9 +128,7 @@ static void plan_groups(struct compose_plan *plan, struct plan_service *service)
             refuse(plan, group, NULL, "must be the name or number of one group");
         buffer_append_format(&list, "%s%s", list.len ? "," : "", name);
     }
-    if (list.len > 0 && plan->is_legacy)
-        refuse(plan, service->model, "group_add", NOT_IN_LEGACY);
-    else if (list.len > 0)
+    if (list.len > 0)
         plan_label(service, GROUP_ADD_LABEL, buffer_text(&list));
 }
 
@@ -140,10 +138,7 @@ static void plan_stop_signal(struct compose_plan *plan, struct plan_service *ser
 
     if (!name || !*name)
         return;
-    if (plan->is_legacy)
-        warn(plan, service->model, "stop_signal",
-             "the image's STOPSIGNAL is sent, or else SIGTERM");
-    else if (signal_parse(name))
+    if (signal_parse(name))
         plan_label(service, STOP_SIGNAL_LABEL, name);
     else
         refuse(plan, service->model, "stop_signal", "must be a signal, such as SIGINT or 2");

@@ -112,7 +112,7 @@ void plan_travelling_mount(struct compose_plan *plan, struct plan_service *servi
              file.target);
         set_add(service->scratch_paths, file.target);
     }
-    if (plan->is_legacy || service->database)
+    if (service->database)
         add_file(plan, service, &file);
     else
         plan_copy(plan, service, mount, is_writable ? "writable," : "");

@@ -21,8 +21,7 @@ static int fit(double value, int min, int max)
     return (int)fmin(fmax(ceil(value), min), max);
 }
 
-/* Set the nearest check that ECS allows. It applies to legacy projects, and on workers that do not
- * know HEALTH_CHECK_LABEL. */
+/* Set the nearest check that ECS allows. On workers, the times in HEALTH_CHECK_LABEL override it. */
 static void plan_ecs_check(struct compose_plan *plan, struct plan_service *service, json_t *check)
 {
     const double interval = take_positive(plan, check, "interval", 30);
@@ -35,11 +34,6 @@ static void plan_ecs_check(struct compose_plan *plan, struct plan_service *servi
     const int ecs_start =
         fit(start + fmax(0, interval * retries - ecs_interval * ecs_retries), 0, 300);
 
-    if (plan->is_legacy && (ecs_interval != interval || ecs_timeout != timeout ||
-                            ecs_retries != retries || ecs_start != start))
-        warn(plan, check, NULL,
-             "to fit ECS's ranges, uses interval %ds, timeout %ds, retries %d and start_period %ds",
-             ecs_interval, ecs_timeout, ecs_retries, ecs_start);
     json_object_set_new(service->container, "healthCheck",
                         json_pack("{s:O, s:i, s:i, s:i, s:i}", "command", value_at(check, "test"),
                                   "interval", ecs_interval, "timeout", ecs_timeout, "retries",
@@ -73,13 +67,7 @@ void plan_health(struct compose_plan *plan, struct plan_service *service)
 
     if (test && !is_disabled)
         plan_ecs_check(plan, service, check);
-    if (plan->is_legacy) {
-        take_with_note(plan, check, "start_interval",
-                       "the first checks run after 100 ms, 200 ms, 400 ms and so on");
-        if (check && !test && !is_disabled)
-            warn(plan, check, NULL,
-                 "nothing is checked, because the image's HEALTHCHECK is not run: add test");
-    } else if (!service->is_job && !service->database) {
+    if (!service->is_job && !service->database) {
         plan_label(service, HEALTH_CHECK_LABEL, times);
         if (is_disabled)
             json_object_set_new(service->container, "healthCheck",

@@ -163,7 +163,7 @@ static void plan_pull_policy(struct compose_plan *plan, struct plan_service *ser
 {
     const char *policy = take_text(plan, service->model, "pull_policy");
 
-    service->pull_policy = plan->is_legacy ? NULL : policy;
+    service->pull_policy = policy;
     service->pull_period_s = plan_pull_period(service->pull_policy);
     if (!policy)
         return;
@@ -174,9 +174,6 @@ static void plan_pull_policy(struct compose_plan *plan, struct plan_service *ser
     else if (is_built && !text_equals(service->pull_policy, "build"))
         note(plan, service->model, "pull_policy",
              "the image is built the first time, and then with `up --build`");
-    else if (plan->is_legacy)
-        note(plan, service->model, "pull_policy",
-             "workers pull the image when a deployment starts; `up --force-recreate` starts one");
     else if (text_equals(policy, "never"))
         note(plan, service->model, "pull_policy", "a worker pulls the image if it lacks it");
 }

@@ -16,7 +16,7 @@ enum { HOSTNAME_CHARS = 63, MARK_DIGITS = 10, NAME_DIGITS = 8 };
 
 static bool is_stateless(struct compose_plan *plan, const struct plan_service *service)
 {
-    return take_flag(plan, service->model, STATELESS_KEY) || plan->is_legacy || service->is_job ||
+    return take_flag(plan, service->model, STATELESS_KEY) || service->is_job ||
            service->database;
 }
 
@@ -34,7 +34,7 @@ void plan_lasting(struct compose_plan *plan, struct plan_service *service)
     const bool keeps_volumes = !is_stateless(plan, service) && !service->is_daemon;
     json_t *labels;
 
-    if (plan->is_legacy || service->database)
+    if (service->database)
         return;
     labels = ensure_object(service->container, "dockerLabels");
     if (!service->build)

@@ -215,9 +215,8 @@ static void plan_empty_bind(struct compose_plan *plan, struct plan_service *serv
     add_data(plan, service, volume, NULL, mount);
 }
 
-/* As in version 0.3.0, decide by what the directory holds. A DB instance does so too, since it
- * mounts files only while it is created. */
-static void plan_bind_by_content(struct compose_plan *plan, struct plan_service *service,
+/* A DB instance mounts files only while it is created, so decide by what the directory holds. */
+static void plan_database_bind(struct compose_plan *plan, struct plan_service *service,
                                  const char *path, json_t *mount)
 {
     const char *volume = volume_for_path(plan->project, path);
@@ -227,7 +226,7 @@ static void plan_bind_by_content(struct compose_plan *plan, struct plan_service 
         return;
     }
     if (!value_at(mount, "read_only") &&
-        (plan->is_legacy || !path_is_within(text_at(mount, "target"), POSTGRES_SCRIPTS)))
+        !path_is_within(text_at(mount, "target"), POSTGRES_SCRIPTS))
         set_text(plan->hidden_volumes, volume, origin_at(plan, mount, NULL));
     plan_travelling_mount(plan, service, mount);
 }
@@ -343,7 +342,6 @@ static void plan_bind(struct compose_plan *plan, struct plan_service *service, j
     struct project *project = plan->project;
     const char *path = path_clean(project, take_text(plan, mount, "source"));
     const bool must_exist = json_is_false(take(plan, mount, "bind.create_host_path"));
-    const bool is_by_content = plan->is_legacy || service->database;
 
     if (text_equals(text_at(mount, "bind.propagation"), "rprivate"))
         take(plan, mount, "bind.propagation");
@@ -352,7 +350,7 @@ static void plan_bind(struct compose_plan *plan, struct plan_service *service, j
                "%s needs Docker's API, which workers do not have: remove the service, or only "
                "this mount if the service works without it",
                service->name);
-    } else if (!is_by_content && text_in_list(path, time_zone_files)) {
+    } else if (!service->database && text_in_list(path, time_zone_files)) {
         plan_time_zone(plan, service, path, mount);
     } else if (!path_is_local(project, path)) {
         take_with_note(plan, mount, "bind.create_host_path",
@@ -361,7 +359,7 @@ static void plan_bind(struct compose_plan *plan, struct plan_service *service, j
     } else if (must_exist && access(path, F_OK) < 0) {
         refuse(plan, mount, NULL, "%s must be a readable file or directory", path);
     } else {
-        (is_by_content ? plan_bind_by_content : plan_local_bind)(plan, service, path, mount);
+        (service->database ? plan_database_bind : plan_local_bind)(plan, service, path, mount);
         set_add(plan->volumes, volume_for_path(project, path)); /* It may have been one before. */
     }
 }
@@ -453,8 +451,6 @@ static void plan_subpath(struct compose_plan *plan, struct plan_service *service
         return;
     if (*subpath == '/' || strstr(pool_format(project, "/%s/", subpath), "/../"))
         refuse(plan, mount, "volume.subpath", "must be a relative path without ..");
-    else if (plan->is_legacy)
-        refuse(plan, mount, "volume.subpath", NOT_IN_LEGACY);
     else if (service->database)
         refuse(plan, mount, "volume.subpath", "is not supported with " DATABASE_KEY);
     else if (json_is_true(value_at(json_object_get(plan->named_volumes, name), "inPool")))

@@ -70,9 +70,7 @@ static void join_network(struct compose_plan *plan, struct plan_service *service
     project_set_origin(plan->project, group, NULL, origin_at(plan, network, NULL));
     if (take_flag(plan, network, "external")) {
         set_add(group, "shared");
-        note(plan, network, "external", "is the security group %s, created if it is missing%s",
-             name,
-             plan->is_legacy ? "; other projects' services are at SERVICE.PROJECT.local" : "");
+        note(plan, network, "external", "is the security group %s, created if it is missing", name);
     }
 }
 
@@ -120,7 +118,7 @@ static void plan_docker_host(struct compose_plan *plan, struct plan_service *ser
     if (array_find(value_at(service->container, "extraHosts"), "hostname", DOCKER_HOST) ||
         !mentions(service->model, pool_pack(plan->project, "s", DOCKER_HOST)))
         return;
-    if (plan->is_lab && !plan->is_legacy)
+    if (plan->is_lab)
         add_host(service, DOCKER_HOST, HOST_GATEWAY);
     else
         warn(plan, service->model, NULL,
@@ -144,13 +142,10 @@ static void plan_extra_hosts(struct compose_plan *plan, struct plan_service *ser
 }
 
 /* Return why the service cannot get calls at this address, or NULL. */
-static const char *fixed_address_problem(const struct compose_plan *plan,
-                                         const struct plan_service *service, const char *address)
+static const char *fixed_address_problem(const struct plan_service *service, const char *address)
 {
     uint32_t number;
 
-    if (plan->is_legacy)
-        return "a project with the rules of version 0.3.0 has no fixed addresses";
     if (service->is_job || service->database ||
         text_equals(text_at(service->model, "deploy.endpoint_mode"), "dnsrr"))
         return "a job, a replicated database or a service with dnsrr has no fixed address";
@@ -165,7 +160,7 @@ static void take_fixed_address(struct compose_plan *plan, const struct plan_serv
 {
     const json_t *value = take(plan, attachment, "ipv4_address");
     const char *address = json_string_value(value);
-    const char *problem = address ? fixed_address_problem(plan, service, address) : NULL;
+    const char *problem = address ? fixed_address_problem(service, address) : NULL;
 
     if (!address || service->is_one_off)
         return;
@@ -257,7 +252,7 @@ static void add_fixed_addresses(struct compose_plan *plan, const struct plan_ser
     foreach_member (network, value_at(service->model, "networks")) {
         const json_t *address = value_at(network.value, "ipv4_address");
 
-        if (!address || fixed_address_problem(plan, service, json_string_value(address)))
+        if (!address || fixed_address_problem(service, json_string_value(address)))
             continue;
         for (const struct plan_service *other = plan->services; other < service; other++)
             if (json_equal(address, value_at(json_object_get(value_at(other->model, "networks"),
@@ -295,7 +290,7 @@ static void label_names(struct compose_plan *plan, struct plan_service *service,
 {
     scope(buffer_fini) struct buffer list = {0};
 
-    if (plan->is_legacy || service->database)
+    if (service->database)
         return;
     foreach_item (name, sorted_keys(plan->project, names))
         buffer_append_format(&list, "%s%s", list.len ? "," : "", json_string_value(name));

@@ -345,8 +345,7 @@ void plan_build(struct compose_plan *plan, json_t *scales)
     plan_find_sidecars(plan);
     foreach_service (service, plan)
         plan_database_keys(plan, service);
-    if (!plan->is_legacy)
-        plan_find_written(plan);
+    plan_find_written(plan);
     foreach_service (service, plan)
         for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
             plan->user = service->ecs_name;

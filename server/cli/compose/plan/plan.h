@@ -30,8 +30,7 @@
                                          */
 #define COPY_PLACEHOLDER "compose/copy" /* The valueFrom of a plan_service.copies item. */
 
-/* Workers of 0.2.0 lack this attribute. They would set HOST and PORT, and bypass virtual addresses.
- */
+/* The attribute of workers that run containers. */
 #define WORKER_ATTRIBUTE SECRET_FILES_ATTRIBUTE
 
 enum { INGRESS_HTTP_PORT = 80, INGRESS_HTTPS_PORT = 443 };
@@ -83,9 +82,6 @@ struct plan_service {
 struct compose_plan {
     struct project *project;
     bool is_lab;
-    /* The requests must be those of version 0.3.0: an earlier version deployed the project, and it
-     * has not opted in with `up --upgrade`, or the cluster's level is below 4. */
-    bool is_legacy;
     bool closes_routes; /* A Traefik router with middlewares gets no targets, instead of a refusal.
                          */
     struct plan_service *services;
@@ -99,7 +95,7 @@ struct compose_plan {
      * Each may be absent. */
     json_t *named_volumes;
     json_t *unused_volumes; /* Name -> origin, of those that local paths would be if written. */
-    json_t *written;        /* The set of local directories that are volumes. Empty if is_legacy. */
+    json_t *written;        /* The set of local directories that are volumes. */
     json_t *node_addresses; /* Address -> origin, of those in `ports` that a node must have. */
     const char *one_off;    /* The service that `run` starts, or NULL. */
     json_t *one_off_mounts; /* Its further mounts. They change no other service. */

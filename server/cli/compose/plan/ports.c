@@ -13,7 +13,6 @@ enum {
     FIRST_CHOSEN_PORT = 20000,
     CHOSEN_PORTS = 10000,
     LISTENERS_MAX = 50,
-    START_S = 300, /* How long a program of a legacy project may take to open its port. */
 };
 
 static void append_once(json_t *object, const char *key, json_t *item)
@@ -45,20 +44,8 @@ static void admit(struct compose_plan *plan, struct plan_service *service, const
                           anyone ? "CidrIp" : "GroupId", anyone ? "0.0.0.0/0" : DEFAULT_GROUP_ID));
 }
 
-static size_t ports_max(const struct compose_plan *plan)
-{
-    return plan->is_legacy ? LIMIT_LOAD_BALANCERS : LIMIT_UNCHECKED_LOAD_BALANCERS;
-}
-
-static const char *check_port_text(struct compose_plan *plan, int port, int check_port)
-{
-    if (!plan->is_legacy)
-        return CHECKED_BY_TASK;
-    return check_port == port ? "traffic-port" : pool_format(plan->project, "%d", check_port);
-}
-
 json_t *plan_target_group(struct compose_plan *plan, struct plan_service *service,
-                          const char *purpose, const char *protocol, int port, int check_port)
+                          const char *purpose, const char *protocol, int port)
 {
     struct project *project = plan->project;
     const char *name = pool_format(
@@ -67,10 +54,8 @@ json_t *plan_target_group(struct compose_plan *plan, struct plan_service *servic
     json_t *group =
         plan_resource(plan, KIND_TARGET_GROUP, name,
                       pool_pack(project, "{s:s, s:i, s:s}", "Protocol", protocol, "Port", port,
-                                "HealthCheckPort", check_port_text(plan, port, check_port)));
+                                "HealthCheckPort", CHECKED_BY_TASK));
 
-    if (plan->is_legacy)
-        admit(plan, service, "tcp", check_port, false);
     if (strcmp(protocol, "UDP") != 0)
         admit(plan, service, "tcp", port, false);
     if (strstr(protocol, "UDP"))
@@ -78,18 +63,18 @@ json_t *plan_target_group(struct compose_plan *plan, struct plan_service *servic
     append_once(service->request, "loadBalancers",
                 pool_pack(project, "{s:O, s:s, s:i}", "targetGroupArn", group, "containerName",
                           text_at(service->container, "name"), "containerPort", port));
-    if (json_array_size(value_at(service->request, "loadBalancers")) > ports_max(plan))
+    if (json_array_size(value_at(service->request, "loadBalancers")) > LIMIT_UNCHECKED_LOAD_BALANCERS)
         refuse(plan, service->model, "ports",
-               "a service may publish %zu ports%s; use network_mode: host for more",
-               ports_max(plan), plan->is_legacy ? ", as in ECS" : "");
+               "a service may publish %u ports; use network_mode: host for more",
+               LIMIT_UNCHECKED_LOAD_BALANCERS);
     json_object_set_new(service->request, "healthCheckGracePeriodSeconds",
-                        json_integer(plan->is_legacy ? START_S : 0));
+                        json_integer(0));
     return pool_pack(project, "[{s:s, s:O}]", "Type", "forward", "TargetGroupArn", group);
 }
 
-static bool is_on_host(const struct compose_plan *plan, const json_t *port)
+static bool is_on_host(const json_t *port)
 {
-    return !plan->is_legacy && text_equals(text_at(port, "mode"), "host");
+    return text_equals(text_at(port, "mode"), "host");
 }
 
 /* Listeners open at all of the nodes' addresses, which only in a lab are loopback addresses. */
@@ -100,7 +85,7 @@ static bool may_publish(struct compose_plan *plan, json_t *port)
     if (!address || strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0)
         return true;
     if (!text_starts_with(address, "127.") && strcmp(address, "::1") != 0) {
-        if (is_on_host(plan, port))
+        if (is_on_host(port))
             refuse(plan, port, "host_ip", "mode: host publishes at the worker's address: remove %s",
                    address);
         else
@@ -149,9 +134,8 @@ static const char *take_protocol(struct compose_plan *plan, json_t *port)
     if (strcasecmp(transport, protocol) != 0)
         refuse(plan, port, "protocol", "must be tcp or udp");
     if (application && strcasecmp(application, "http") == 0 && strcmp(protocol, "TCP") == 0 &&
-        !is_on_host(plan, port)) {
-        warn(plan, port, "app_protocol", "tasks must respond to %sany request within 60 s",
-             plan->is_legacy ? "GET / with a status below 500, and to " : "");
+        !is_on_host(port)) {
+        warn(plan, port, "app_protocol", "tasks must respond to any request within 60 s");
         return "HTTP";
     }
     take_with_note(plan, port, "app_protocol",
@@ -197,7 +181,7 @@ static void collect_port(struct compose_plan *plan, struct plan_service *service
     take(plan, port, "target");
     take(plan, port, "published");
     take(plan, port, "mode");
-    if (is_on_host(plan, port)) {
+    if (is_on_host(port)) {
         if (published > 0)
             add_host_port(plan, service, port, strcmp(protocol, "UDP") == 0, published);
         return;
@@ -234,28 +218,21 @@ int plan_main_port(const struct plan_service *service)
 }
 
 static void add_listener(struct compose_plan *plan, struct plan_service *service, const char *name,
-                         const json_t *found, int main_port)
+                         const json_t *found)
 {
     struct project *project = plan->project;
     const char *protocol = text_at(found, "protocol");
     json_t *port = value_at(found, "port");
     const int published = (int)number_prefix(name), target = (int)reply_number(port, "target");
     const bool is_http = strcmp(protocol, "HTTP") == 0;
-    const int check_port = is_http ? target : main_port;
     const char *balancer = is_http ? plan_http_balancer_name(project) : plan_balancer_name(project);
     json_t *listener = pool_pack(
         project, "{s:O, s:s, s:i, s:O}", "LoadBalancerArn",
         plan_resource(plan, KIND_BALANCER, balancer,
                       pool_pack(project, "{s:s}", "Type", is_http ? "application" : "network")),
         "Protocol", protocol, "Port", published, "DefaultActions",
-        plan_target_group(plan, service, name, protocol, target, check_port));
+        plan_target_group(plan, service, name, protocol, target));
 
-    if (plan->is_legacy && check_port == 0)
-        refuse(plan, port, NULL,
-               "the load balancer checks tasks by TCP: name an open TCP port in expose");
-    else if (plan->is_legacy && check_port != target)
-        note(plan, service->model, "ports",
-             "all ports count as healthy while port %d accepts connections", check_port);
     project_set_origin(project, listener, NULL, origin_at(plan, port, NULL));
     plan_resource(plan, KIND_LISTENER, name, listener);
     if (json_object_size(plan->resources[KIND_LISTENER]) > LISTENERS_MAX)
@@ -278,12 +255,12 @@ static void collect_ports(struct compose_plan *plan, struct plan_service *servic
         if ((value_at(port, "published") != NULL) != numbered)
             continue;
         take_with_note(plan, port, "name", "is not stored: ports are listed by number");
-        if (count > ports_max(plan))
+        if (count > LIMIT_UNCHECKED_LOAD_BALANCERS)
             take_all(plan, port, NULL); /* plan_target_group() refuses the service. */
-        else if (count == ports_max(plan) && !numbered)
+        else if (count == LIMIT_UNCHECKED_LOAD_BALANCERS && !numbered)
             warn(plan, take_all(plan, port, NULL), NULL,
-                 "only other services reach port %lld, because a service may publish %zu ports",
-                 reply_number(port, "target"), ports_max(plan));
+                 "only other services reach port %lld, because a service may publish %u ports",
+                 reply_number(port, "target"), LIMIT_UNCHECKED_LOAD_BALANCERS);
         else
             collect_port(plan, service, port, listeners);
     }
@@ -292,8 +269,8 @@ static void collect_ports(struct compose_plan *plan, struct plan_service *servic
 void plan_ports(struct compose_plan *plan, struct plan_service *service)
 {
     json_t *listeners = pool_pack(plan->project, "{}");
-    const int check_port = plan_main_port(service);
-    const bool is_closed = service->is_job && (!service->is_one_off || plan->is_legacy);
+    const int main_port = plan_main_port(service);
+    const bool is_closed = service->is_job && !service->is_one_off;
 
     take(plan, service->model, "expose"); /* As in Docker, all ports are open within a network. */
     if (is_closed || !value_at(service->request, "networkConfiguration")) {
@@ -302,10 +279,10 @@ void plan_ports(struct compose_plan *plan, struct plan_service *service)
                                     : "has no effect with this network_mode, as in Docker");
         return;
     }
-    if (check_port != 0 && !service->is_job) /* The virtual address waits for it. */
-        add_mapping(plan->project, service, "tcp", check_port);
+    if (main_port != 0 && !service->is_job) /* The virtual address waits for it. */
+        add_mapping(plan->project, service, "tcp", main_port);
     collect_ports(plan, service, true, listeners);
     collect_ports(plan, service, false, listeners);
     foreach_member (listener, listeners)
-        add_listener(plan, service, listener.key, listener.value, check_port);
+        add_listener(plan, service, listener.key, listener.value);
 }

@@ -19,46 +19,16 @@ static const char *take_choice(struct compose_plan *plan, json_t *object, const 
 
 /* ---- services and jobs */
 
-static bool is_awaited(const struct compose_plan *plan, const struct plan_service *service,
-                       bool to_complete)
+static bool is_awaited_to_complete(const struct compose_plan *plan, const struct plan_service *service)
 {
     foreach_service (other, plan) {
         const json_t *dependency =
             json_object_get(value_at(other->model, "depends_on"), service->name);
 
-        if (dependency && text_equals(text_at(dependency, "condition"), COMPLETED) == to_complete)
+        if (text_equals(text_at(dependency, "condition"), COMPLETED))
             return true;
     }
     return false;
-}
-
-static void plan_legacy_restarts(struct compose_plan *plan, struct plan_service *service)
-{
-    static const char *const endless[] = {"always", "unless-stopped", "any", NULL};
-    json_t *model = service->model, *swarm = take_map(plan, model, "deploy.restart_policy");
-    const char *key = value_at(swarm, "condition") ? "deploy.restart_policy.condition" : "restart";
-    const char *policy = text_at(model, key);
-    const bool is_never = text_equals(policy, "no") || text_equals(policy, "none");
-
-    take(plan, model, "restart");
-    service->is_job |= is_never && !service->is_server && !is_awaited(plan, service, false);
-    if (policy && !is_never && !text_in_list(policy, endless) &&
-        !text_starts_with(policy, "on-failure"))
-        refuse(plan, model, key, "must be no, always, unless-stopped or on-failure");
-    else if (service->is_job && policy && !is_never)
-        note(plan, model, key, "%s runs once; if it fails, the next `up` runs it again",
-             service->name);
-    else if (service->is_job && policy && !is_awaited(plan, service, true))
-        warn(plan, model, key,
-             "%s runs once, and `up` waits for its end; remove this key if it is a server",
-             service->name);
-    else if (!service->is_job && policy && !text_in_list(policy, endless))
-        warn(plan, model, key, "%s is restarted whenever it ends, even with exit code 0",
-             service->name);
-    foreach_member (setting, swarm)
-        if (strcmp(setting.key, "condition") != 0)
-            warn(plan, swarm, setting.key,
-                 "a service's tasks are restarted within seconds, without limit");
 }
 
 /* Return the value for RESTART_LABEL, or NULL if the file has no policy. As in Docker,
@@ -122,16 +92,9 @@ static void plan_dependencies(struct compose_plan *plan, struct plan_service *se
 {
     foreach_member (dependency, take_map(plan, service->model, "depends_on")) {
         const struct plan_service *other = plan_find(plan, dependency.key);
-        const char *condition = take_choice(plan, dependency.value, "condition",
-                                            "service_started|service_healthy|" COMPLETED, NULL);
 
-        if (plan->is_legacy && other && !other->database &&
-            text_equals(condition, "service_healthy") &&
-            !value_at(other->model, "healthcheck.test"))
-            warn(plan, dependency.value, "condition",
-                 "%s has no healthcheck.test, and its image's is not run: this waits until its "
-                 "deployment is complete",
-                 other->name);
+        take_choice(plan, dependency.value, "condition",
+                    "service_started|service_healthy|" COMPLETED, NULL);
         if (!take_flag(plan, dependency.value, "required") && other)
             warn(plan, dependency.value, "required",
                  "%s is enabled, so `up` waits for it, and fails if it does", other->name);
@@ -152,12 +115,10 @@ void plan_lifecycle(struct compose_plan *plan, struct plan_service *service)
     take(plan, model, "profiles");
     take_choice(plan, model, "deploy.endpoint_mode", "vip|dnsrr", NULL);
     service->is_daemon = text_equals(mode, "global");
-    service->is_job = text_equals(mode, "replicated-job") || is_awaited(plan, service, true);
+    service->is_job = text_equals(mode, "replicated-job") || is_awaited_to_complete(plan, service);
     service->is_server = value_at(model, "ports") || value_at(model, "expose") ||
                          value_at(model, "healthcheck.test");
-    if (plan->is_legacy)
-        plan_legacy_restarts(plan, service);
-    else if (!service->database)
+    if (!service->database)
         plan_restarts(plan, service);
     plan_dependencies(plan, service);
     if (service->is_daemon && (count || service->is_job))

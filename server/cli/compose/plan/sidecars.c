@@ -130,8 +130,6 @@ static bool is_single(const struct plan_service *service, json_int_t min_count)
 static const char *obstacle_to(const struct compose_plan *plan, const struct plan_service *service,
                                const struct plan_service *owner)
 {
-    if (plan->is_legacy)
-        return NOT_IN_LEGACY;
     if (!is_single(service, 1) || !is_single(owner, 0))
         return "joins two services with one replica each. Neither can be a job, a replicated "
                "database, or started by `run`";

@@ -97,8 +97,7 @@ static json_t *router_actions(struct compose_plan *plan, struct plan_service *se
     if (text ? !number_parse_u32(text, 1, UINT16_MAX, &port) : named || port == 0)
         return refuse(plan, labels, pool_format(project, "%s.rule", router),
                       "needs a port number in the label %s.port", server);
-    return plan_target_group(plan, service, server, is_https ? "HTTPS" : "HTTP", (int)port,
-                             (int)port);
+    return plan_target_group(plan, service, server, is_https ? "HTTPS" : "HTTP", (int)port);
 }
 
 /* The names of routers may have any characters, so this uses no pattern. */

@@ -8,9 +8,6 @@
 
 #include "server/cli/compose/plan/plan.h"
 
-/* Refuses a key that version 0.3.0 refused too, and that its managers would let workers ignore. */
-#define NOT_IN_LEGACY "is not in the rules of version 0.3.0: add --upgrade"
-
 enum { MIB = 1 << 20, SECRET_BYTES_MAX = 65536, ITEMS_MAX = 100 };
 
 /* Like value_at(), but take the keys on the way. The value's own keys remain to be taken. */
@@ -118,10 +115,10 @@ void plan_travelling_mount(struct compose_plan *plan, struct plan_service *servi
 json_t *plan_copy(struct compose_plan *plan, struct plan_service *service, json_t *mount,
                   const char *option);
 
-/* Put the service in a target group, whose checks use `check_port` if the plan is legacy. Return a
+/* Put the service in a target group. Return a
  * list of actions that forward to it. `purpose` identifies the group within the service. */
 json_t *plan_target_group(struct compose_plan *plan, struct plan_service *service,
-                          const char *purpose, const char *protocol, int port, int check_port);
+                          const char *purpose, const char *protocol, int port);
 
 /* Put the service in a security group, and return that group's resource. */
 json_t *plan_join_group(struct compose_plan *plan, struct plan_service *service, const char *name);
