@@ -11,7 +11,7 @@
 #include "storage/log.h"
 
 enum {
-    SNAPSHOT_FORMAT = 2, /* Format 1, whose last chunk has no digest, can also be read. */
+    SNAPSHOT_FORMAT = 2,
     SNAPSHOT_POSITION_MAX = 544,
     SNAPSHOT_CHUNK_MAX = 2 << 20, /* Each chunk holds at least one record, however large. */
 };

@@ -11,10 +11,8 @@
 enum { CHUNK_HEAD = 1, CHUNK_RECORDS = 2, CHUNK_END = 3 };
 
 enum {
-    FORMAT_WITHOUT_DIGEST = 1, /* Only read, from older backups. */
-    KEY_MAX = 511,             /* LMDB's limit. */
-    HEAD_BYTES = 34,           /* kind, format, log format, database count, index, term, index */
-    RECORD_BYTES = 7,          /* database, key length, value length */
+    KEY_MAX = 511,    /* LMDB's limit. */
+    HEAD_BYTES = 34,  /* kind, format, log format, database count, index, term, index */
+    RECORD_BYTES = 7, /* database, key length, value length */
     END_BYTES = 1 + SNAPSHOT_DIGEST_BYTES, /* kind, digest; then a count for each database */
-    END_BYTES_WITHOUT_DIGEST = 13,         /* kind, count, crc */
 };

@@ -20,15 +20,12 @@ struct snapshot_writer {
     struct txn *txn;
     size_t written;     /* Bytes in the current transaction. */
     uint8_t stage;      /* The kind of the last chunk. */
-    uint32_t format;    /* The snapshot's format. */
     size_t table_count; /* Number of tables that the sender sent. */
     uint8_t table;
     size_t key_len;
     uint8_t key[KEY_MAX];
     struct snapshot_digest expected_digest; /* From the last chunk. */
     uint64_t expected_counts[TABLE_COUNT];
-    uint64_t count; /* With `crc`, checks a snapshot that has no digest. */
-    uint32_t crc;
 };
 
 int snapshot_writer_open(const char *dir, size_t map_size, bool map_grows, struct keyring *keys,
@@ -69,16 +66,11 @@ static int commit(struct snapshot_writer *writer)
     return err_up(env_grow_if_needed(writer->env));
 }
 
-static bool is_format(uint32_t format)
-{
-    return format == SNAPSHOT_FORMAT || format == FORMAT_WITHOUT_DIGEST;
-}
-
 int snapshot_head(struct bytes chunk, struct log_applied *out)
 {
     const uint8_t *at = chunk.base;
 
-    if (chunk.len < HEAD_BYTES || at[0] != CHUNK_HEAD || !is_format(be32_get(at + 1)) ||
+    if (chunk.len < HEAD_BYTES || at[0] != CHUNK_HEAD || be32_get(at + 1) != SNAPSHOT_FORMAT ||
         be32_get(at + 5) != LOG_FORMAT || at[9] <= TABLE_LOG || at[9] > TABLE_COUNT)
         return SNAPSHOT_BAD;
     *out = (struct log_applied){be64_get(at + 10), be64_get(at + 18), be64_get(at + 26)};
@@ -93,7 +85,6 @@ static int write_head(struct snapshot_writer *writer, struct bytes chunk)
         return SNAPSHOT_BAD;
     head.configuration =
         (struct bytes){(const uint8_t *)chunk.base + HEAD_BYTES, chunk.len - HEAD_BYTES};
-    writer->format = be32_get((const uint8_t *)chunk.base + 1);
     writer->table_count = ((const uint8_t *)chunk.base)[9];
     writer->written += chunk.len;
     return err_up(log_install(writer->txn, &head));
@@ -133,7 +124,6 @@ static int write_record(struct snapshot_writer *writer, uint8_t table, struct by
     writer->table = table;
     writer->key_len = key.len;
     memcpy(writer->key, key.base, key.len);
-    writer->count++;
     writer->written += key.len + value.len;
     return err_up(put(writer->txn, table, key, value));
 }
@@ -144,7 +134,6 @@ static int write_records(struct snapshot_writer *writer, struct bytes chunk)
     size_t left = chunk.len - 1;
     int r = writer->stage == 0 ? SNAPSHOT_BAD : 0;
 
-    writer->crc = crc32c(writer->crc, at, left);
     while (r == 0 && left > 0) {
         size_t key_len, value_len;
 
@@ -163,25 +152,11 @@ static int write_records(struct snapshot_writer *writer, struct bytes chunk)
     return r;
 }
 
-static int check_end_without_digest(const struct snapshot_writer *writer, struct bytes chunk)
-{
-    const uint8_t *at = chunk.base;
-
-    if (chunk.len != END_BYTES_WITHOUT_DIGEST || be64_get(at + 1) != writer->count ||
-        be32_get(at + 9) != writer->crc)
-        return SNAPSHOT_BAD;
-    return 0;
-}
-
 static int read_end_chunk(struct snapshot_writer *writer, struct bytes chunk)
 {
     const uint8_t *at = chunk.base;
 
-    if (writer->stage == 0)
-        return SNAPSHOT_BAD;
-    if (writer->format == FORMAT_WITHOUT_DIGEST)
-        return check_end_without_digest(writer, chunk);
-    if (chunk.len != END_BYTES + 8 * writer->table_count)
+    if (writer->stage == 0 || chunk.len != END_BYTES + 8 * writer->table_count)
         return SNAPSHOT_BAD;
     snapshot_digest_get(at + 1, &writer->expected_digest);
     at += END_BYTES;
@@ -256,7 +231,7 @@ int snapshot_finish(struct snapshot_writer *writer, struct env **out_env)
     if (writer->stage != CHUNK_END)
         return SNAPSHOT_BAD;
     r = commit(writer);
-    if (r == 0 && writer->format != FORMAT_WITHOUT_DIGEST)
+    if (r == 0)
         r = compare(writer);
     if (r == 0)
         r = env_finish_filling(writer->env);

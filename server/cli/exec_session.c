@@ -17,8 +17,6 @@
 #include "server/system/output.h"
 #include "server/system/random_bytes.h"
 
-#define OLD_WORKERS_REFUSAL "a command is required" /* Of a request without `argv`. */
-
 enum {
     INPUT_CHUNK_BYTES = 60 << 10,
     /* Maximum input that has been sent but not yet read: one chunk travels while another is read.
@@ -119,10 +117,7 @@ static void handle_end(struct session *session, const Ask__End *end)
     if (!*end->problem)
         return;
     screen_close(&session->screen);
-    session->code = cli_failed(session->program, "%s",
-                               strcmp(end->problem, OLD_WORKERS_REFUSAL) == 0
-                                   ? "this needs version 0.4.0 or later on the task's worker"
-                                   : end->problem);
+    session->code = cli_failed(session->program, "%s", end->problem);
 }
 
 /* Handle all output that has arrived. */
@@ -258,7 +253,7 @@ static bool generate_id(struct session *session)
     return true;
 }
 
-/* Workers of 0.3.0 can run a command that has all of its container's settings. */
+/* A bare `argv` also works in a plain process, and for COPY_COMMAND. */
 static void set_request(const struct exec_request *request, Ask__Exec *out)
 {
     Ask__Process *process = request->process;

@@ -165,7 +165,7 @@ static void check_arguments(struct argp_state *state)
     if (invocation->spec->min_args == 0 && invocation->count == 1)
         argp_error(state, "expected both A and B, neither, or a fault kind");
     if (invocation->count == 0 && invocation->one_way)
-        cli_failed(state->name, "warning: --one-way has no effect without A and B");
+        argp_error(state, "--one-way needs A and B");
 }
 
 /* The last word of argv[0], as in "cais lab kill", names the command. */

@@ -125,7 +125,7 @@ static char *check_cluster(const char *dir, const struct setup_request *request)
         dir, request->role_name, request->role_name, request->file);
 }
 
-/* ---- a manager that was started without `cais setup`, as in 0.1.0 */
+/* ---- a manager that was started without `cais setup` */
 
 /* Return its directory, which the caller frees, or NULL. */
 static char *find_manual_manager(void)

@@ -30,7 +30,7 @@ struct chunk_head {
     bool has_deletions; /* It records the deletion of streams. */
     bool is_sealed;
     bool is_delta_encoded; /* See log_batch_view(). False in the oldest chunks. */
-    bool has_trigrams;     /* The word filter includes trigrams. False in chunks of 0.2.0. */
+    bool has_trigrams;     /* The word filter includes trigrams, as in every new chunk. */
 };
 
 /* Append a chunk. `is_final` means that it is stored long-term and gets a filter. It is sealed with

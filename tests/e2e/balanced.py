@@ -15,7 +15,7 @@ def serve(lab, *words, program=PROGRAM, check=True):
 def served(lab):
     """Start the service hello, and return its host and port."""
     said = serve(lab, "--count", 3, "--port", 8080).stdout
-    found = re.fullmatch(r"hello runs 3 times: http://([\d.]+):(\d+)\n", said)
+    found = re.fullmatch(r"hello runs 3 tasks: http://([\d.]+):(\d+)\n", said)
     assert found, said
     elb = lab.client(service="elbv2")
     group = elb.describe_target_groups(Names=["hello"])["TargetGroups"][0]["TargetGroupArn"]

@@ -29,7 +29,7 @@ def test_a_program_is_served_at_one_address(lab, address):
     tasks = {task.id for task in lab.tasks(service="hello")}
     assert answering(address) == tasks
     assert {task.zone for task in lab.tasks(service="hello")} == set(harness.ZONES)
-    assert serve(lab, "--port", 8080, "--env", "VERSION=2").stdout.startswith("hello runs 3 times: ")
+    assert serve(lab, "--port", 8080, "--env", "VERSION=2").stdout.startswith("hello runs 3 tasks: ")
     wait_until("only the new version answers", lambda: " version 2 " in harness.fetch(address) and
                not tasks & answering(address))
 
@@ -58,7 +58,7 @@ def test_each_port_leads_to_one_service(lab, address):
     taken = lab.cais("open", "web", "--port", address[1], check=False)
     assert taken.returncode == 1 and f"port {address[1]} is already used by hello" in taken.stderr
     opened = lab.cais("open", "web").stdout
-    assert opened == f"web runs 3 times: http://{address[0]}:{address[1] + 1}\n"
+    assert opened == f"web runs 3 tasks: http://{address[0]}:{address[1] + 1}\n"
     assert answering((address[0], address[1] + 1)) == {task.id for task in lab.tasks()}
     assert answering(address) == {task.id for task in lab.tasks(service="hello")}
     with socket.socket() as holder:

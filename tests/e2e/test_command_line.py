@@ -40,22 +40,15 @@ def test_no_lab_is_reported_in_one_way(cais, tmp_path, line):
     assert done.returncode != 0 and ": no lab is running; `cais lab up` starts one" in done.stderr, done.stderr
 
 
-@pytest.mark.parametrize("line, named", [("logs web db --worker w1", "--worker"), ("restore file dir --isolated --resume-copies", "--resume-copies")])
+@pytest.mark.parametrize("line, named", [
+    ("logs web db --worker w1", "--worker"), ("restore file dir --isolated --resume-copies", "--resume-copies"),
+    ("lab open web --env A=1", "--env"), ("lab open web --port 8080:80", "--port"), ("lab open web db", "db"),
+    ("lab heal --one-way", "--one-way"), ("logs web --both --stderr", "--stderr"), ("zone list --dir . --authority ca.pem", "--authority"),
+    ("images list --dir . --unused", "--unused"), ("images list --dir . nginx", "nginx"), ("images pull --dir . UPPER --unused", "--unused"),
+])
 def test_an_argument_that_would_not_act_is_refused(cais, line, named):
     done = cais(line)
     assert done.returncode == 2 and named in done.stderr, done.stderr
-
-
-@pytest.mark.parametrize("line, redundant, named", [
-    ("lab open web", "--env A=1", "--env"), ("lab open web", "--port 8080:80", "--port"), ("lab open web", "db", "db"),
-    ("lab heal", "--one-way", "--one-way"), ("logs web --both", "--stderr", "--stderr"), ("zone list --dir .", "--authority ca.pem", "--authority"),
-    ("images list --dir .", "--unused", "--unused"), ("images list --dir .", "nginx", "nginx"), ("images pull --dir . UPPER", "--unused", "--unused"),
-])
-def test_a_redundant_argument_that_a_release_accepted_only_adds_a_warning(cais, line, redundant, named):
-    plain, done = cais(line), cais(f"{line} {redundant}")
-    warning, _, rest = done.stderr.partition("\n")
-    assert ": warning: " in warning and named in warning, done.stderr
-    assert (done.returncode, done.stdout, rest) == (plain.returncode, plain.stdout, plain.stderr)
 
 
 def test_version_with_a_directory_suggests_the_check_flag(cais):

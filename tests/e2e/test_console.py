@@ -224,7 +224,6 @@ def test_a_user_sees_the_buttons_that_her_policy_allows_and_is_refused_the_other
     iam.create_user(UserName="ann")
     iam.put_user_policy(UserName="ann", PolicyName="shop", PolicyDocument=json.dumps({"Version": "2012-10-17", "Statement": [
         {"Effect": "Allow", "Action": ["ecs:List*", "ecs:Describe*", "cais:GetOverview", "cais:List*"], "Resource": "*"},
-        {"Effect": "Deny", "Action": "cais:ListServiceConditions", "Resource": "*"},  # Policies for 0.2.0 do not allow it.
         {"Effect": "Allow", "Action": "ecs:UpdateService", "Resource": "arn:aws:ecs:*:*:service/default/shop"}]}))
     key = iam.create_access_key(UserName="ann")["AccessKey"]
     browse("limited_user", cluster.endpoint, key={"id": key["AccessKeyId"], "secret": key["SecretAccessKey"]})

@@ -40,7 +40,7 @@ def hello(lab):
 
 
 def test_progress_goes_to_standard_error_and_python_s_output_is_not_buffered(lab, hello):
-    assert hello.stdout == f"hello runs 1 times: http://{hello.host}:8080\n"
+    assert hello.stdout == f"hello runs 1 task: http://{hello.host}:8080\n"
     assert re.search(r"^hello: [01] of 1 task started", hello.stderr, re.M)
     wait_until("its output", lambda: "| starting\n" in lab.run_cais("logs", "hello", "--dir", lab.directory).stdout)
 

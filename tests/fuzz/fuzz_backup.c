@@ -15,18 +15,15 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "storage/backup.h"
-#include "storage/snapshot_internal.h"
 
 enum { HEADER = 13 + 4, FRAME = 8, DIGEST = 32 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Fix up the frames' checksums, as far as their lengths are valid, and the digest. The end of a
- * snapshot in format 1 also gets the checksum of the records. */
+/* Fix up the frames' checksums, as far as their lengths are valid, and the digest. */
 static void fix_checksums(uint8_t *file, size_t size)
 {
     size_t at = HEADER;
-    uint32_t records_crc = 0;
 
     while (size >= DIGEST && at + FRAME <= size - DIGEST) {
         size_t len = be32_get(file + at);
@@ -34,10 +31,6 @@ static void fix_checksums(uint8_t *file, size_t size)
 
         if (len == 0 || len > size - DIGEST - at - FRAME)
             break;
-        if (*chunk == CHUNK_RECORDS)
-            records_crc = crc32c(records_crc, chunk + 1, len - 1);
-        if (*chunk == CHUNK_END && len == END_BYTES_WITHOUT_DIGEST)
-            be32_put(chunk + len - 4, records_crc);
         be32_put(file + at + 4, crc32c(0, chunk, len));
         at += FRAME + len;
     }

@@ -827,7 +827,7 @@ static const struct {
     {INGRESS "&CidrIp=0.0.0.0/0&IpProtocol=256", "Unknown protocol"},
     {"ModifySecurityGroupRules&GroupId=x&SecurityGroupRule.1.SecurityGroupRuleId=x", "Missing"},
     {"DeleteNetworkAclEntry&NetworkAclId=x&RuleNumber=32767&Egress=true", "RuleNumber"},
-    {"CreateTags&ResourceId.1=i-1&Tag.1.Key=a", "InvalidID"},
+    {"CreateTags&ResourceId.1=i-1&Tag.1.Key=a", "InvalidInstanceID"},
     {"CreateTags&ResourceId.1=$vpc&Tag.1.Key=aws:a", "reserved"},
 };
 

@@ -620,6 +620,17 @@ TEST(conditions_have_their_form, .rows = ROWS(conditions))
 
 /* ---- tags */
 
+TEST(more_than_128_tag_keys_are_refused)
+{
+    scope(buffer_fini) struct buffer keys = {0};
+
+    for (int i = 0; i < 128; i++)
+        buffer_append_format(&keys, "%s'k%d'", i ? "," : "", i);
+    balancing_do("RemoveTags", "{'ResourceArns':['%s'],'TagKeys':[%s]}", group, buffer_text(&keys));
+    ck_assert_refuses("RemoveTags", "ValidationError", "128",
+                      "{'ResourceArns':['%s'],'TagKeys':[%s,'a']}", group, buffer_text(&keys));
+}
+
 TEST(everything_has_tags)
 {
     char *listener = make_listener(balancer, 80, group), *rule = make_rule(listener, 1, FIXED);

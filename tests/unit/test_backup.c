@@ -20,7 +20,6 @@
 #include "server/base/endian.h"
 #include "server/base/mem.h"
 #include "storage/backup.h"
-#include "tests/unit/backup_format_1.h"
 #include "tests/unit/cases.h"
 
 enum { MAP = 64 << 20, INDEX = 5, TERM = 3, DIGEST = 32 };
@@ -218,24 +217,6 @@ TEST(a_restored_state_equals_the_original)
     ck_assert_int_eq(log_self_get(txn, &self), LOG_ABSENT);
     ck_assert_int_eq(log_restored_get(txn, &cluster), 0);
     ck_assert_str_eq(cluster, "blue");
-}
-
-TEST(an_old_backup_is_still_read)
-{
-    scope(env_free) struct env *restored = NULL;
-    scope(txn_abort) struct txn *txn = NULL;
-    State__Cluster *cluster = NULL;
-    char path[96];
-
-    ck_assert_int_eq(verify(backup_format_1, sizeof backup_format_1), 0);
-    ck_assert_str_eq(report.cluster, "blue");
-    ck_assert_int_eq(restore(backup_format_1, sizeof backup_format_1), 0);
-    ck_assert_uint_eq(report.applied.index, INDEX);
-    snprintf(path, sizeof path, "%s/state", target);
-    ck_assert_int_eq(env_open(path, MAP, table_names, TABLE_COUNT, &restored), 0);
-    ck_assert_int_eq(env_read(restored, &txn), 0);
-    ck_assert_int_eq(table_cluster_by_name(txn, "c5", &cluster), 0);
-    state__cluster__free_unpacked(cluster, NULL);
 }
 
 TEST(an_environment_exchanged_meanwhile_ends_the_backup)

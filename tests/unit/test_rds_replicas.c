@@ -446,7 +446,6 @@ static bool is_created_replicated(const char *name, const char *members)
     return db_is_replicated(instance);
 }
 
-/* Labs of version 0.3.0 accepted all of these. */
 TEST(an_instance_that_cannot_be_replicated_uses_the_fallback_file_system)
 {
     change("UpdateSettings", "'set':[{'name':'rds-fallback-file-system','value':'fs-1'}]");
@@ -454,6 +453,7 @@ TEST(an_instance_that_cannot_be_replicated_uses_the_fallback_file_system)
     join_worker(4, "us-east-1a", EFS_ANY_ATTRIBUTE);
     join_worker(5, "us-east-1b", EFS_ANY_ATTRIBUTE);
     ck_assert(!is_created_replicated("two-zones", MULTI_AZ));
+    assert_has(findings(), "risk, DB instance two-zones: it has no automated backups");
     join_worker(3, "us-east-1c", CHANNEL_ATTRIBUTE);
     ck_assert(is_created_replicated("three-zones", NEW ",'MultiAZ':true"));
     ck_assert(!is_created_replicated("mysql", NEW ",'Engine':'mysql','MultiAZ':true"));

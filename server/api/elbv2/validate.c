@@ -80,7 +80,7 @@ const struct field_rule balancing_rules[] = {
     {.only = "AddTags CreateLoadBalancer CreateTargetGroup CreateListener CreateRule",
      .check = check_floating_tag},
     {"tag_keys", REQUIRED},
-    {"tag_keys", .max = 1000}, /* AWS allows 128, and version 0.2.0 allowed any number. */
+    {"tag_keys", .max = 128},
     {"load_balancer_type", ONE_OF(BALANCER_APPLICATION, BALANCER_NETWORK), BUT_NOT("gateway")},
     {"page_size", NUMBER(1, BALANCING_PAGE_MAX)},
     {0},

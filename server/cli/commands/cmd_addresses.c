@@ -62,7 +62,7 @@ static const char *note_of(const json_t *node)
     if (!node)
         return "no worker has --balancer";
     return text_equals(reply_text(node, "state"), "unknown")
-               ? "no recent report: it is down, cut off, or of an older version"
+               ? "no recent report: it is down or cut off"
                : reply_text(node, "problem");
 }
 

@@ -36,9 +36,9 @@ static json_t *call(struct doctor *doctor, const char *action, json_t *request, 
 /* Return whether the managers that responded all lack a leader. */
 static bool check_manager_machines(struct doctor *doctor)
 {
-    static const struct finding_kind silent = {SEVERITY_UNCHECKED, "manager",
-                                               "It is down, cut off, overloaded or of an older "
-                                               "version. Try `cais doctor` on its machine."};
+    static const struct finding_kind silent = {
+        SEVERITY_UNCHECKED, "manager",
+        "It is down, cut off or overloaded. Try `cais doctor` on its machine."};
     uint64_t sent_ms = clock_steady_ms();
     const json_t *response = doctor->evidence.managers =
         call(doctor, "InspectManagers", NULL, "the managers' machines");

@@ -52,7 +52,7 @@ static int show_logs(const char *program, const struct options *options)
         return EXIT_USAGE;
     }
     if (options->errors && options->both)
-        cli_failed(program, "warning: --stderr has no effect with --both");
+        return cli_misused(program, "--stderr and --both exclude each other");
     if (*options->worker && options->name_count > 1)
         return cli_misused(program, "--worker is for one task, not for several services");
     logs.follow = options->follow;

@@ -31,6 +31,8 @@ static void read_arguments(int argc, char **argv, struct run *run, const struct 
     const struct flag flags[] = {
         {"name", "NAME", "The service's name (default: the image's)", FLAG_AT(&run->name),
          .letter = 'n'},
+        {"env", "NAME=VALUE", "Set an environment variable",
+         FLAG_LIST(run->variables, &run->variable_count, VARIABLES_MAX), .letter = 'e'},
         {"count", "N", "Number of tasks (default: the current count, or 3)", FLAG_AT(&run->count),
          .letter = 'c'},
         {"port", is_lab_command ? "PORT" : "[AT:]PORT",
@@ -38,10 +40,6 @@ static void read_arguments(int argc, char **argv, struct run *run, const struct 
                         : "The port to serve on, and the port the image listens on (default: 80 "
                           "for both; 8080:80 in a lab)",
          FLAG_AT(&run->port), .letter = 'p'},
-        {"env", "NAME=VALUE",
-         run->has_definition ? "No effect: the task definition sets the variables"
-                             : "Set an environment variable",
-         FLAG_LIST(run->variables, &run->variable_count, VARIABLES_MAX), .letter = 'e'},
         {"health", "PATH", "The health check path (default: the current one, or /)",
          FLAG_AT(&run->path), .letter = 'H'},
         {"no-wait", NULL, "Do not wait until all tasks respond", FLAG_AT(&run->no_wait),
@@ -57,6 +55,10 @@ static void read_arguments(int argc, char **argv, struct run *run, const struct 
                            */
         arguments.flags++;
         arguments.flag_count -= CONTACT_FLAG_COUNT;
+    }
+    if (run->has_definition) { /* That sets the variables, so there is no --env. */
+        arguments.flags++;
+        arguments.flag_count--;
     }
     arguments.positional = run->args;
     run->arg_count = arguments_parse(argc, argv, &arguments);
@@ -173,16 +175,11 @@ int open_main(int argc, char **argv)
             .usage = "SERVICE",
             .doc = "Give a running service an address that balances over all its healthy tasks.",
             .min = 1,
-            .max = ARGS_MAX,
+            .max = 1,
             .missing_errors = missing_errors});
-    for (size_t i = 1; i < run.arg_count; i++)
-        cli_failed(argv[0], "warning: %s is ignored: only the first service is opened",
-                   run.args[i]);
-    if (run.variable_count > 0)
-        cli_failed(argv[0], "warning: --env has no effect: the task definition sets the variables");
     if (run.port && strchr(run.port, ':'))
-        cli_failed(argv[0], "warning: the second number of --port has no effect: the task "
-                            "definition sets the container's port");
+        return cli_misused(argv[0], "--port must be one number: the task definition sets the "
+                                    "container's port");
     serve.name = run.args[0];
     return execute(argv[0], &run, &serve, serve_expose);
 }

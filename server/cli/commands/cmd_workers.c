@@ -20,7 +20,6 @@
 
 static const char *pool_of(const json_t *worker)
 {
-    /* Older managers do not send this member. */
     const char *pool = reply_text(worker, "capacityProvider");
 
     return pool && *pool ? pool : "-";

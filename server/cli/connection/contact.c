@@ -258,7 +258,8 @@ struct contact *contact_find(const char *program, const struct contact_options *
     else if (options->profile) /* The socket would grant more rights than the user intended. */
         refuse(program, "--profile", "a key is only used with an endpoint: also pass --endpoint");
     else if (options->authority && options->dir)
-        cli_failed(program, "warning: --authority has no effect with --dir");
+        refuse(program, "--authority",
+               "a certificate is only checked at an endpoint: remove --dir");
     select_for_advice(contact);
     return contact;
 }

@@ -8,8 +8,8 @@
  *   3. A manager running on this machine (find_manager.h). With CAIS_DIR the search ends here.
  *   4. The variable CAIS_ENDPOINT, or else the setting in the file.
  *
- * The variable comes last because in 0.1.0 only `cais status` used it. For that command it still
- * comes right after the flags, and the default local endpoint comes before step 3.
+ * For `cais status`, the variable comes right after the flags, and the default local endpoint comes
+ * before step 3.
  *
  * All calls block.
  */

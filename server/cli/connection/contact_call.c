@@ -95,21 +95,10 @@ static void add_error(struct contact *contact, const char *place, int r)
         add_problem(contact, place, reason(place, r));
 }
 
-/* A 0.1.0 manager serves operator operations only on its socket. */
-static bool is_too_old(const struct call *call)
-{
-    const char *type = reply_text(call->response.body, "__type");
-
-    return call->operation && type && strcmp(type, "UnknownOperationException") == 0;
-}
-
-static const char *refusal_of(const struct contact *contact, const struct call *call)
+static const char *refusal_of(const struct call *call)
 {
     const char *message = reply_text(call->response.body, "message");
 
-    if (!contact->is_local && is_too_old(call))
-        return "this manager does not serve that operation over the network: is it older than this "
-               "cais?";
     return message ? message : "the manager refused the request";
 }
 
@@ -271,7 +260,7 @@ static void drop_stream(struct call *call)
 /* Return whether another manager might succeed where this one failed. */
 static bool is_manager_failure(const struct contact *contact, const struct call *call)
 {
-    return !contact->is_local && (call->response.status >= STATUS_FAILED || is_too_old(call));
+    return !contact->is_local && call->response.status >= STATUS_FAILED;
 }
 
 static bool may_send_again(const struct call *call)
@@ -279,8 +268,8 @@ static bool may_send_again(const struct call *call)
     const char *message = reply_text(call->response.body, "message");
 
     return !call->was_sent || (call->operation && !operation_is_recorded(call->operation)) ||
-           call->response.status == STATUS_UNAVAILABLE || is_too_old(call) ||
-           client_is_throttled(&call->response) || (message && strstr(message, NOTHING_DONE));
+           call->response.status == STATUS_UNAVAILABLE || client_is_throttled(&call->response) ||
+           (message && strstr(message, NOTHING_DONE));
 }
 
 /* Record the failure. Return whether the next endpoint may be tried. */
@@ -292,7 +281,7 @@ static bool note_failure(struct contact *contact, struct call *call, int r)
     if (r < 0)
         add_error(contact, place, r);
     else
-        add_problem(contact, place, refusal_of(contact, call));
+        add_problem(contact, place, refusal_of(call));
     if (r < 0 && !may_retry && call->stream_status != STATUS_OK)
         add_problem(contact, NULL, "the request may have been executed anyway");
     json_decref(call->response.body);
@@ -327,7 +316,7 @@ static int perform_call(struct contact *contact, struct call *call)
     buffer_clear(&contact->problem);
     if (call->response.status == (call->stream_status ? call->stream_status : STATUS_OK))
         return 0;
-    add_problem(contact, NULL, refusal_of(contact, call));
+    add_problem(contact, NULL, refusal_of(call));
     return CONTACT_REFUSED;
 }
 

@@ -99,21 +99,6 @@ static const struct item *item_of(const json_t *finding)
     return other;
 }
 
-/* Without --production, these findings keep the advice of earlier versions, which has no command.
- */
-static void add_command(json_t *finding)
-{
-    static const char *const fixes[][2] = {
-        {"Set backup-schedule ", "Run `cais settings set backup-schedule=12h`."},
-        {"Set backup-copy ", "Run `cais settings set backup-copy=TARGET`, with a directory or an "
-                             "rclone remote (docs/guides/recovery.md)."},
-    };
-
-    for (size_t i = 0; i < sizeof fixes / sizeof *fixes; i++)
-        if (text_starts_with(reply_text(finding, "fix"), fixes[i][0]))
-            json_object_set_new(finding, "fix", json_string(fixes[i][1]));
-}
-
 /* ---- missing responses */
 
 static void add_missing(json_t *missing, const char *subject)
@@ -219,17 +204,12 @@ json_t *checklist_new(struct diagnosis *diagnosis, const struct evidence *eviden
 {
     static const struct finding_kind idle = {SEVERITY_RISK, "worker",
                                              "Set up workers (docs/guides/first-cluster.md)."};
-    json_t *checklist = json_array(), *finding;
+    json_t *checklist = json_array();
     json_auto_t *findings = NULL;
-    size_t at;
 
     if (evidence->workers && has_no_workers(evidence))
         diagnosis_add(diagnosis, &idle, "cluster", NULL, "it has no workers");
     findings = diagnosis_findings(diagnosis);
-    json_array_foreach(findings, at, finding)
-    {
-        add_command(finding);
-    }
     for (size_t i = 0; i < sizeof items / sizeof *items; i++)
         json_array_append_new(checklist, judge_item(&items[i], diagnosis, evidence, findings));
     return checklist;

@@ -72,8 +72,7 @@ static void read_frames(struct diagnosis *diagnosis, struct visit *visit)
             accept_inspection(diagnosis, visit, frame->inspection);
         else if (frame->body_case == ASK__FRAME__BODY_END)
             end_visit(diagnosis, visit,
-                      *frame->end->problem ? frame->end->problem
-                                           : "it or the leader is of an older version");
+                      *frame->end->problem ? frame->end->problem : "it sent no result");
         ask__frame__free_unpacked(frame, NULL);
     }
     if (r < 0)

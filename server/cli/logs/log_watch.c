@@ -52,7 +52,7 @@ struct watched {
     uint64_t stored_ms;     /* When the managers last responded. */
     bool is_late;           /* The task appeared later, so its log is printed from the start. */
     bool is_caught_up;      /* No more old lines that could be sorted are to come. */
-    bool needs_own_request; /* Its worker is too old to serve several tasks in one request. */
+    bool needs_own_request; /* Only then does its worker report that its logs are missing. */
 };
 
 struct watch {
@@ -142,8 +142,7 @@ static void set_state(struct watch *watch, const struct feed *feed, enum state s
             watch->tasks[i].state = state;
 }
 
-/* The worker is too old to serve several tasks at once, or has no logs: request the other tasks one
- * by one. */
+/* The worker has sent no logs: request the other tasks one by one, to learn why. */
 static void request_separately(struct watch *watch, const struct feed *feed)
 {
     bool is_first = true;
@@ -158,14 +157,6 @@ static void request_separately(struct watch *watch, const struct feed *feed)
             task->state = WAITING;
         is_first = false;
     }
-}
-
-static const char *first_of(const struct watch *watch, const struct feed *feed)
-{
-    for (size_t i = 0; i < watch->count; i++)
-        if (watch->tasks[i].state == STREAMING && watch->tasks[i].feed == feed)
-            return watch->tasks[i].task;
-    return "";
 }
 
 /* Return the log request for one task. */
@@ -271,7 +262,7 @@ static void set_caught_up(struct watch *watch, const struct feed *feed)
             watch->tasks[i].is_caught_up = true;
 }
 
-/* A worker that stays silent is not waited for: it may hang, or be of 0.2.0. */
+/* A worker that stays silent is not waited for: it may hang. */
 static bool is_caught_up(const struct watch *watch)
 {
     for (size_t i = 0; i < watch->count; i++) {
@@ -328,15 +319,10 @@ static void handle_tasks(struct watch *watch, struct feed *feed, const Ask__Task
     set_listed(watch);
 }
 
-/* Workers of 0.1.0 send no place, and those of 0.2.0 neither times nor Frame.caught_up. */
 static void handle_output(struct watch *watch, struct feed *feed, const Ask__Output *output)
 {
-    const char *task = output->place ? output->place->task : first_of(watch, feed);
+    const char *task = output->place->task;
 
-    if (!output->place && !feed->has_output)
-        request_separately(watch, feed);
-    if (output->n_run_ms == 0)
-        set_caught_up(watch, feed);
     feed->has_output = watch->has_worked = true;
     watch->lost_ms = 0;
     log_lines_add(&watch->lines, service_of(watch, task), task, output);
@@ -344,7 +330,7 @@ static void handle_output(struct watch *watch, struct feed *feed, const Ask__Out
 
 static void handle_frame(struct watch *watch, struct feed *feed, const Ask__Frame *frame)
 {
-    if (frame->body_case == ASK__FRAME__BODY_OUTPUT)
+    if (frame->body_case == ASK__FRAME__BODY_OUTPUT && frame->output->place)
         handle_output(watch, feed, frame->output);
     else if (frame->body_case == ASK__FRAME__BODY_TASKS)
         handle_tasks(watch, feed, frame->tasks);

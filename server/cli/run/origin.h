@@ -1,8 +1,8 @@
 /*
  * Distinguishes the resources that serve.h creates from the user's. No I/O.
  *
- * They have the service's name and a tag. Those of 0.1.0 and 0.2.0 have no tag, nor do those of a
- * caller who may not tag; they are recognized by their settings, none of which is a default.
+ * They have the service's name and a tag. Those of a caller who may not tag have none; they are
+ * recognized by their settings, none of which is a default.
  */
 #pragma once
 

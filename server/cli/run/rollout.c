@@ -166,12 +166,12 @@ static char *url_of(const struct serving *serving)
                       serving->port);
 }
 
-/* `runs` is false if the command did not wait for the tasks. Scripts get the line of 0.2.0. */
+/* `runs` is false if the command did not wait for the tasks. */
 static enum rollout_outcome print_address(const struct serving *serving, bool runs,
                                           json_int_t count)
 {
     const struct serve *serve = serving->serve;
-    const char *unit = !isatty(STDOUT_FILENO) ? "times" : count == 1 ? "task" : "tasks";
+    const char *unit = count == 1 ? "task" : "tasks";
     scope(text_free) char *url = url_of(serving);
 
     if (serve->json)

@@ -13,7 +13,7 @@ void serving_fini(struct serving *serving)
     json_decref(serving->service);
 }
 
-/* Policies that were written for 0.2.0 do not allow tagging. */
+/* The right to tag is optional. */
 json_t *serving_create(struct serving *serving, const char *target, json_t *request)
 {
     bool is_elb = text_starts_with(target, ELB);

@@ -59,7 +59,6 @@ static void print_success(const struct follower *follower, const json_t *job)
                snapshot ? snapshot : "");
 }
 
-/* With an older agent or level, only the time of the volume's newest backup is known. */
 static void print_snapshot_age(const json_t *job, const json_t *described)
 {
     const char *snapshot = reply_text(job, "snapshot");

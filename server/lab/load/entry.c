@@ -60,7 +60,6 @@ static char *copy_header(const struct response_parser *response, const char *nam
     return value ? mem_format("%.*s%s", (int)strcspn(value, "\r"), value, end) : NULL;
 }
 
-/* Nodes of version 0.3.0 do not name the group. */
 enum entry_source entry_source_of(const struct service_entry *entry,
                                   const struct response_parser *response)
 {

@@ -5,5 +5,5 @@
  */
 #pragma once
 
-#define ATTACH_LABEL     "cais.attach"
-#define ATTACH_REASON    "Waiting for a client to attach" /* The container's `reason` meanwhile. */
+#define ATTACH_LABEL  "cais.attach"
+#define ATTACH_REASON "Waiting for a client to attach" /* The container's `reason` meanwhile. */

@@ -9,4 +9,4 @@
  */
 #pragma once
 
-#define COPY_COMMAND   "cais:copy"
+#define COPY_COMMAND "cais:copy"

@@ -63,10 +63,9 @@ static void check_request(struct argp_state *state)
     const struct request *request = state->input;
 
     if (request->unused && !text_ends_with(state->name, " remove"))
-        argp_failure(state, 0, 0, "warning: --unused only affects `cais images remove`");
+        argp_error(state, "--unused only affects `cais images remove`");
     if (!request->needs_operands && request->count > 0)
-        argp_failure(state, 0, 0, "warning: %s is ignored: all images are listed",
-                     request->operands[0]);
+        argp_error(state, "unexpected argument: %s", request->operands[0]);
     if (request->needs_operands && !request->count && !request->unused)
         argp_error(state, "which image?");
 }

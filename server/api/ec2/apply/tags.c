@@ -101,20 +101,13 @@ void change_tag_new(struct ec2_change *c, Vpc__Resource *resource)
         put_tags(c->inventory, resource, tags->n_tag, tags->tag);
 }
 
-static Vpc__Resource *find_any(struct ec2_change *c, const char *id)
-{
-    /* An id that no instance here can have is InvalidID, as in version 0.2.0. */
-    bool is_foreign = kind_of(id) == KIND_INSTANCE && !vpc_id_is_user_created(id);
-
-    return change_find(c, is_foreign ? KIND_NONE : kind_of(id), id);
-}
-
 int change_create_tags(struct ec2_change *c, const void *message)
 {
     const Ec2__CreateTagsRequest *request = message;
 
     for (size_t i = 0; i < request->n_resource_id; i++) {
-        Vpc__Resource *resource = find_any(c, request->resource_id[i]);
+        Vpc__Resource *resource =
+            change_find(c, kind_of(request->resource_id[i]), request->resource_id[i]);
 
         if (!resource)
             return APPLY_REFUSED;
@@ -145,7 +138,8 @@ int change_delete_tags(struct ec2_change *c, const void *message)
     const Ec2__DeleteTagsRequest *request = message;
 
     for (size_t i = 0; i < request->n_resource_id; i++) {
-        Vpc__Resource *resource = find_any(c, request->resource_id[i]);
+        Vpc__Resource *resource =
+            change_find(c, kind_of(request->resource_id[i]), request->resource_id[i]);
 
         if (!resource)
             return APPLY_REFUSED;

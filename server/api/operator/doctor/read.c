@@ -96,10 +96,12 @@ static void inspect_age(const struct render *render, const char *what, uint64_t 
 
 static int inspect_backups(const struct render *render, Operator__Inspection *inspection)
 {
-    static const struct finding_kind unscheduled = {
-        SEVERITY_RISK, "backup", "Set backup-schedule (docs/guides/recovery.md)."};
-    static const struct finding_kind uncopied = {SEVERITY_RISK, "backup",
-                                                 "Set backup-copy (docs/guides/recovery.md)."};
+    static const struct finding_kind unscheduled = {SEVERITY_RISK, "backup",
+                                                    "Run `cais settings set backup-schedule=12h`."};
+    static const struct finding_kind uncopied = {
+        SEVERITY_RISK, "backup",
+        "Run `cais settings set backup-copy=TARGET`, with a directory or an rclone remote "
+        "(docs/guides/recovery.md)."};
     scope(backups_record_free) State__Backups *backups = NULL;
     int r = table_backups(render->txn, &backups);
 

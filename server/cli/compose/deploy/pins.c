@@ -127,9 +127,8 @@ void pins_read(struct deploy *deploy)
 
     deploy->pins = pool_pack(deploy->project, "{}");
     foreach_service (service, deploy->plan) {
-        json_t *pin = pin_applies(service)
-                          ? read_pin(deploy, last_with_image(deploy, service))
-                          : NULL;
+        json_t *pin =
+            pin_applies(service) ? read_pin(deploy, last_with_image(deploy, service)) : NULL;
 
         json_object_set(deploy->pins, service->name, pin);
         json_object_set(by_image, image_of(service), pin);
@@ -244,8 +243,7 @@ void pins_pull(struct deploy *deploy, json_t *names)
     if (!deploy->pins)
         pins_read(deploy);
     foreach_service (service, deploy->plan)
-        if (pin_applies(service) &&
-            (!names || json_object_get(names, service->name)) &&
+        if (pin_applies(service) && (!names || json_object_get(names, service->name)) &&
             !json_object_get(tasks, image_of(service)))
             set_text(tasks, image_of(service),
                      text_at(start_resolving(deploy, service), "taskArn"));

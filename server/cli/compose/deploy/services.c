@@ -155,8 +155,8 @@ static bool has_completed(struct deploy *deploy, const struct plan_service *serv
         reply_number(request, "desiredCount") - reply_number(actual, "desiredCount");
     json_auto_t *conditions = NULL;
 
-    if (service->is_server || missing <= 0 ||
-        !value_at(actual, "events.0") || differs(actual, request, "desiredCount"))
+    if (service->is_server || missing <= 0 || !value_at(actual, "events.0") ||
+        differs(actual, request, "desiredCount"))
         return false;
     conditions =
         services_read(NULL, deploy->contact, CLUSTER, (const char *[]){service->ecs_name}, 1);

@@ -21,7 +21,8 @@ static int fit(double value, int min, int max)
     return (int)fmin(fmax(ceil(value), min), max);
 }
 
-/* Set the nearest check that ECS allows. On workers, the times in HEALTH_CHECK_LABEL override it. */
+/* Set the nearest check that ECS allows. On workers, the times in HEALTH_CHECK_LABEL override it.
+ */
 static void plan_ecs_check(struct compose_plan *plan, struct plan_service *service, json_t *check)
 {
     const double interval = take_positive(plan, check, "interval", 30);

@@ -16,8 +16,7 @@ enum { HOSTNAME_CHARS = 63, MARK_DIGITS = 10, NAME_DIGITS = 8 };
 
 static bool is_stateless(struct compose_plan *plan, const struct plan_service *service)
 {
-    return take_flag(plan, service->model, STATELESS_KEY) || service->is_job ||
-           service->database;
+    return take_flag(plan, service->model, STATELESS_KEY) || service->is_job || service->database;
 }
 
 static const char *hostname_of(struct project *project, const struct plan_service *service)

@@ -217,7 +217,7 @@ static void plan_empty_bind(struct compose_plan *plan, struct plan_service *serv
 
 /* A DB instance mounts files only while it is created, so decide by what the directory holds. */
 static void plan_database_bind(struct compose_plan *plan, struct plan_service *service,
-                                 const char *path, json_t *mount)
+                               const char *path, json_t *mount)
 {
     const char *volume = volume_for_path(plan->project, path);
 

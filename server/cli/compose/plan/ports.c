@@ -51,10 +51,9 @@ json_t *plan_target_group(struct compose_plan *plan, struct plan_service *servic
     const char *name = pool_format(
         project, "%s-%s", plan_balancer_name(project),
         pool_digest(project, pool_pack(project, "[s, s, s]", service->name, purpose, protocol), 8));
-    json_t *group =
-        plan_resource(plan, KIND_TARGET_GROUP, name,
-                      pool_pack(project, "{s:s, s:i, s:s}", "Protocol", protocol, "Port", port,
-                                "HealthCheckPort", CHECKED_BY_TASK));
+    json_t *group = plan_resource(plan, KIND_TARGET_GROUP, name,
+                                  pool_pack(project, "{s:s, s:i, s:s}", "Protocol", protocol,
+                                            "Port", port, "HealthCheckPort", CHECKED_BY_TASK));
 
     if (strcmp(protocol, "UDP") != 0)
         admit(plan, service, "tcp", port, false);
@@ -63,12 +62,12 @@ json_t *plan_target_group(struct compose_plan *plan, struct plan_service *servic
     append_once(service->request, "loadBalancers",
                 pool_pack(project, "{s:O, s:s, s:i}", "targetGroupArn", group, "containerName",
                           text_at(service->container, "name"), "containerPort", port));
-    if (json_array_size(value_at(service->request, "loadBalancers")) > LIMIT_UNCHECKED_LOAD_BALANCERS)
+    if (json_array_size(value_at(service->request, "loadBalancers")) >
+        LIMIT_UNCHECKED_LOAD_BALANCERS)
         refuse(plan, service->model, "ports",
                "a service may publish %u ports; use network_mode: host for more",
                LIMIT_UNCHECKED_LOAD_BALANCERS);
-    json_object_set_new(service->request, "healthCheckGracePeriodSeconds",
-                        json_integer(0));
+    json_object_set_new(service->request, "healthCheckGracePeriodSeconds", json_integer(0));
     return pool_pack(project, "[{s:s, s:O}]", "Type", "forward", "TargetGroupArn", group);
 }
 

@@ -19,7 +19,8 @@ static const char *take_choice(struct compose_plan *plan, json_t *object, const 
 
 /* ---- services and jobs */
 
-static bool is_awaited_to_complete(const struct compose_plan *plan, const struct plan_service *service)
+static bool is_awaited_to_complete(const struct compose_plan *plan,
+                                   const struct plan_service *service)
 {
     foreach_service (other, plan) {
         const json_t *dependency =

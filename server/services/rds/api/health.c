@@ -137,8 +137,6 @@ static int find_newest_backup(struct txn *txn, const Database__Instance *instanc
     return err_up(scan.error);
 }
 
-/* An instance on a shared file system is reported only for production, which keeps the exit status
- * of `cais doctor` as in version 0.3.0. */
 static int inspect_snapshots(const struct render *render, const Database__Instance *instance,
                              Operator__Inspection *inspection)
 {
@@ -151,19 +149,18 @@ static int inspect_snapshots(const struct render *render, const Database__Instan
                    "--db-instance-identifier %s --backup-retention-period 7 --apply-immediately`.",
                    instance->name);
     const struct finding_kind off = {SEVERITY_RISK, "backup", enable};
-    __auto_type add = *instance->file_system ? inspection_add_production : inspection_add;
     uint64_t newest_ms = 0;
     int r = find_newest_backup(render->txn, instance, &newest_ms);
 
     if (r < 0)
         return err_up(r);
     if (instance->spec->backup_retention_period == 0)
-        add(inspection, &off, subject, "it has no automated backups");
+        inspection_add(inspection, &off, subject, "it has no automated backups");
     else if (newest_ms == 0)
-        add(inspection, &late, subject, "it has no automated snapshot yet");
+        inspection_add(inspection, &late, subject, "it has no automated snapshot yet");
     else if (render->now_ms > newest_ms + DATA_BACKUP_DAYS_MAX * DB_DAY_MS)
-        add(inspection, &late, subject, "its newest automated snapshot is %.0f days old",
-            (double)(render->now_ms - newest_ms) / DB_DAY_MS);
+        inspection_add(inspection, &late, subject, "its newest automated snapshot is %.0f days old",
+                       (double)(render->now_ms - newest_ms) / DB_DAY_MS);
     return 0;
 }
 
