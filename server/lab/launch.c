@@ -166,11 +166,8 @@ static void add_manager(struct launch *launch, const struct layout *layout, size
     add_flag(launch, "--scale-in-after-ms", mem_format("%d", SCALE_IN_AFTER_MS));
     if (!getenv("CAIS_EXPERIMENT_LIMIT"))
         add_flag(launch, "--experiment-limit", mem_string("100"));
-    if (!getenv(options->shares_postgres ? "CAIS_RDS_FILE_SYSTEM"
-                                         : "CAIS_RDS_FALLBACK_FILE_SYSTEM"))
-        add_flag(launch,
-                 options->shares_postgres ? "--rds-file-system" : "--rds-fallback-file-system",
-                 mem_string("fs-rds"));
+    if (!getenv("CAIS_RDS_FALLBACK_FILE_SYSTEM"))
+        add_flag(launch, "--rds-fallback-file-system", mem_string("fs-rds"));
     if (!getenv("CAIS_RDS_ENCRYPTION") && encrypted_disk_is_offered(dir))
         add_flag(launch, "--rds-encryption", mem_string("lab"));
     if (!getenv("CAIS_RDS_BACKUPS"))

@@ -64,8 +64,6 @@ struct layout_options {
     bool preload_tasks; /* Preload the library for disk and clock faults into tasks (hardware.h). */
     bool disks;         /* Shared volumes are on disks of their own (disks_clocks/disks.h). */
     bool moto;          /* Services that Cais lacks are forwarded to moto (moto/moto.h). */
-    /* Multi-AZ PostgreSQL is on the shared file system, as in labs that 0.3.0 created. */
-    bool shares_postgres;
     unsigned aws_speed; /* The lab imitates AWS, this many times as fast (world.h); or 0. */
     /* Load balancers are served. Not a user option: it depends on what is installed. */
     bool balancers;

@@ -12,7 +12,6 @@ enum {
     POLL_MS = 250,
     CALL_MS = 5000,
     RETRY_MAX_MS = 2000,
-    OLD_LEADER_RETRY_MS = 30000,
     SERVE_MS = 15000, /* How long a resume waits for the load balancer node. */
     LEADERLESS_MS = 15000,
     STOP_MS = 30000,
@@ -136,7 +135,6 @@ struct shutdown *shutdown_open(uv_loop_t *loop, struct manager_link *link, struc
         .response = &shutdown__shutdown_response__descriptor,
         .first_retry_ms = POLL_MS,
         .max_retry_ms = RETRY_MAX_MS,
-        .unimplemented_retry_ms = OLD_LEADER_RETRY_MS,
         .on_result = on_result,
         .on_wake = on_wake,
         .context = shutdown,

@@ -9,6 +9,7 @@
 #include "server/base/mem.h"
 #include "server/encryption/encryption.h"
 #include "server/encryption/key_change.h"
+#include "server/migrations/worker/worker_directory.h"
 #include "server/model/task/provider.h"
 #include "server/model/task/quantity.h"
 #include "server/net/address.h"
@@ -324,6 +325,8 @@ static int open_parts(struct worker *worker, uv_loop_t *loop, const struct worke
         store_reserve_space(worker->store);
     if (r == 0)
         r = set_up_private_files(worker, config);
+    if (r == 0)
+        r = worker_directory_upgrade(config->dir);
     if (r == 0 && encrypts(config))
         r = key_change_open(loop, config->encryption, NULL, NULL, &worker->key_change);
     if (r == 0)

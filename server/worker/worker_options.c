@@ -149,8 +149,8 @@ static void add_balancer(struct worker_options *out)
         add_built_in(out, BALANCER_IPV6_ATTRIBUTE, out->balancer_ipv6);
 }
 
-/* The attributes of version 0.4.0 come last, so that an upgrade displaces no other one. */
-static void add_recent(struct worker_options *out)
+/* These come last, so that they displace no other attribute at the limit. */
+static void add_task_features(struct worker_options *out)
 {
     if (!out->oci)
         return;
@@ -791,7 +791,7 @@ void worker_options_parse(int argc, char **argv, struct worker_options *out)
     add_machine(out);
     add_balancer(out);
     add_filter(out);
-    add_recent(out);
+    add_task_features(out);
 }
 
 void worker_options_fini(struct worker_options *out)

@@ -347,6 +347,22 @@ class Machines:
         for machine in machines:
             self.instance(machine.name)
 
+    def upgrade_at_once(self):
+        """Come from a release before the previous one: stop all managers, upgrade the workers, and start the managers again."""
+        workers = [each for machine in self.machines.values() for each in machine.daemons.values() if each.words[1] == "worker"]
+        for daemon in (*self.manager_daemons, *workers):
+            daemon.stop()
+        for daemon in (*workers, *self.manager_daemons):
+            daemon.words = [str(harness.CAIS), *(word for word in daemon.words[1:] if word != "--bootstrap")]
+            daemon.start()
+
+        def are_upgraded():
+            listed = json.loads(self.run_cais("version", "--check", "--json", check=False) or "{}")
+            return listed.get("next", {}).get("step") == "none"
+        wait_until("nothing is left to upgrade", are_upgraded)
+        for worker in workers:
+            self.instance(worker.name)
+
     def instance(self, name):
         """The ARN of the worker of this name, once it is connected."""
         def connected():

@@ -31,9 +31,9 @@ def terminal(lab, tmp_path):
 
 @pytest.fixture
 def write(terminal, image):
-    """Write the compose file of the project `shop`. Its services have the image unless they are built."""
+    """Write the compose file of the project `shop`. Its services have the image unless they are built or replicated."""
     def write_file(services, **sections):
-        complete = {name: keys if "build" in keys else {"image": image, "init": True, **keys} for name, keys in services.items()}
+        complete = {name: keys if {"build", "x-cais-replicated"} & set(keys) else {"image": image, "init": True, **keys} for name, keys in services.items()}
         (terminal.cwd / "compose.yaml").write_text(json.dumps({"services": complete, **sections}))
     yield write_file
     terminal.cais("compose down -p shop", succeeds=True)
@@ -85,18 +85,19 @@ def test_a_later_local_file_is_copied(terminal, write):
     terminal.cais("compose down --volumes", succeeds=True)
 
 
-def test_a_volume_that_files_would_hide_is_removed(lab, terminal, write):
+def test_a_volume_that_files_would_hide_is_removed(terminal, write):
     write({"web": {"volumes": ["./data:/data"]}})
     terminal.cais("compose up", succeeds=True)
-    for arn in lab.client().list_task_definitions()["taskDefinitionArns"]:  # As version 0.3.0 leaves it.
-        lab.client().untag_resource(resourceArn=arn, tagKeys=["compose:rules"])
     (terminal.cwd / "data").mkdir()
     (terminal.cwd / "data/notes").write_text("notes")
+    database = {"image": "postgres:17", "environment": {"POSTGRES_PASSWORD": "secret"}, "x-cais-replicated": True,
+                "volumes": ["./data:/data", "rows:/var/lib/postgresql/data"]}
+    write({"db": database}, volumes={"rows": None})
     terminal.cais("compose up")
     terminal.run(f"cais compose down --dir {terminal.directory}")
     wait_until("it is removed", lambda: [terminal.follow("it with `cais volumes remove %s", succeeds=None)] and
                "shop" not in terminal.run(f"cais volumes list --dir {terminal.directory}"))
-    terminal.cais("compose up", succeeds=True)
+    assert "would hide" not in terminal.cais("compose up --dry-run", succeeds=None)
 
 
 # ---- services

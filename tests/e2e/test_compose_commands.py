@@ -312,6 +312,6 @@ def test_restart_refuses_a_supervisor_of_an_earlier_version(project):
     (before,) = project.ids("web")
     next(project.lab.directory.glob(f"w*/tasks/{before}/shim.sock")).unlink()
     terminal = advice.Terminal(project.lab.directory, cwd=project.path, IMAGE=project.variables["IMAGE"])
-    assert "older than version 0.4.0" in terminal.cais("compose restart")
+    assert "supervisor accepts no requests" in terminal.cais("compose restart")
     terminal.follow("not restarted; `cais services restart %s`")
     assert before not in project.ids("web")

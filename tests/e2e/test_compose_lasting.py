@@ -300,8 +300,7 @@ def test_after_a_power_cut_only_what_may_restart_runs_again(lab, project):
     assert runs(project, "seed") == 1 and project.up()["changes"] == ["never: starting"]
 
 
-@pytest.mark.parametrize("opts_in", [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_a_project_of_version_0_3_0_is_not_restarted_until_it_opts_in(lab, project, opts_in):
+def deploy_with(version, project):
     move_tag(project, 1, ["/state"])
     for name in ("site/index.html", "conf/app.conf", "app.env", "key"):
         (project.path / name).parent.mkdir(exist_ok=True)
@@ -316,25 +315,31 @@ def test_a_project_of_version_0_3_0_is_not_restarted_until_it_opts_in(lab, proje
         "migrate": {"image": "$IMAGE", "command": "true"},
         "seed": {"image": "$IMAGE", "command": "sh -c 'echo row >>/data/rows'", "volumes": ["data:/data"], "restart": "no"},
     }, volumes={"data": None}, networks={"back": None}, secrets={"key": {"file": "key"}})
-    subprocess.run([released.program("0.3.0"), "compose", "up"], cwd=project.path, check=True, timeout=10 * harness.HANG_S,
+    subprocess.run([released.program(version), "compose", "up"], cwd=project.path, check=True, timeout=10 * harness.HANG_S,
                    env={name: str(value) for name, value in project.variables.items()})
-    before = [project.ids(name) for name in ("web", "db", "agent")], compose.inventory(lab)
-    project.shell("db", "echo kept >/more/x")
     move_tag(project, 2)
-    result = project.up()
-    assert result["changes"] == [] and any("--upgrade" in note for note in result["notes"])
+
+
+def test_a_project_of_the_previous_release_is_not_restarted(lab, project):
+    deploy_with(released.VERSIONS[-1], project)
+    before = [project.ids(name) for name in ("web", "db", "agent")], compose.inventory(lab)
+    assert project.up()["changes"] == project.up("--upgrade")["changes"] == []
     assert ([project.ids(name) for name in ("web", "db", "agent")], compose.inventory(lab)) == before
     assert project.shell("db", "cat /data/rows") == "row"
-    if not opts_in:
-        return
-    errors = project.fails("--upgrade")
+
+
+@pytest.mark.slow
+def test_a_project_with_the_rules_of_0_3_0_keeps_its_images_and_data(lab, project):
+    deploy_with("0.3.0", project)
+    before = [project.ids(name) for name in ("web", "db", "agent")], compose.inventory(lab)
+    project.shell("db", "echo kept >/more/x")
+    errors = project.fails()
     assert "web: the upgrade would lose the data in /anonymous" in errors and "db: the upgrade would lose the data in /state" in errors, errors
     assert ([project.ids(name) for name in ("web", "db", "agent")], compose.inventory(lab)) == before
     lab.client().update_service(service="app-web", desiredCount=0)
     terminal = advice.Terminal(lab.directory, cwd=project.path, IMAGE=project.variables["IMAGE"], PORT=str(project.variables["PORT"]))
-    terminal.cais("compose up --upgrade")
+    terminal.cais("compose up")
     terminal.follow("the rest with `cais services scale")
-    project.up("--upgrade")
+    project.up()
     assert project.shell("db", "hostname; echo $VERSION; cat /more/x").split() == ["db", "1", "kept"]
-    result = project.up()
-    assert result["changes"] == [] and not any("--upgrade" in note for note in result["notes"])
+    assert project.up()["changes"] == []

@@ -11,7 +11,7 @@ LISTENERS = [443, 8082]
 STRANGERS = ["198.51.100.7", "203.0.113.9", "10.0.1.5", "2001:db8:ffff::7"]
 BLOCKS = ["0.0.0.0/0", "0.0.0.0/0", "::/0", "10.0.0.0/16", "10.0.1.0/24", "10.0.1.0/25", "10.64.0.0/10", "10.100.0.0/22", "192.0.2.0/24",
           "198.51.100.0/24", "2001:db8::/56", "2001:db8:ffff::/48", "fd0c:a15::/96"]
-BY_CALLERS, INBOUND = 0, 2  # network.Isolation
+PENDING, INBOUND = 1, 2  # network.Isolation
 ROUTES = ["0.0.0.0/0", "198.51.100.0/24", "198.0.0.0/8", "::/0"]
 
 
@@ -82,7 +82,7 @@ class Cluster:
     def change_isolation(self):
         self.is_part = self.chance.random() < 0.8
         for peer in self.peers:
-            peer["host"]["isolation"] = INBOUND if self.is_part and self.chance.random() < 0.9 else BY_CALLERS
+            peer["host"]["isolation"] = INBOUND if self.is_part else PENDING
 
     def isolates(self, address):
         """Whether the worker of this task checks its callers' VPC."""

@@ -148,7 +148,7 @@ static const struct {
     bool is_accepted;
     const char *text;
 } cases[] = {
-    {SERVICE(""), true, "attribute:cais.files exists"}, /* Not on a worker of 0.2.0. */
+    {SERVICE(""), true, "attribute:cais.files exists"},
     {SERVICE("ports: [{target: 80, app_protocol: HTTP}]"), true, "\"Type\": \"application\""},
     {SERVICE("ports: [{target: 80, app_protocol: https}]"), true, "forwarded unchanged"},
     {SERVICE("ports: [{target: 80, published: 80, app_protocol: http}, '80:80/udp']"), false,

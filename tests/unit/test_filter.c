@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <sys/resource.h>
 
+#include "server/migrations/worker/worker_directory.h"
 #include "server/worker/network/network_listeners.h"
 #include "storage/files/file.h"
 #include "tests/unit/filter_world.h"
@@ -726,6 +727,7 @@ TEST(a_task_of_the_first_release_is_in_the_default_group)
     *old->containers[0]->port = '\0';
     ck_assert_int_eq(worker_net_find(one, &place), 0);
     ck_assert_int_eq(record_write(place, old), 0);
+    ck_assert_int_eq(worker_directory_upgrade(one), 0);
     allow_ingress(DEFAULT, ALL, ALL, DEFAULT_GROUP_ID);
     publish_map();
     same_group = task_in(one, DEFAULT, NULL);

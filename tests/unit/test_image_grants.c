@@ -88,7 +88,7 @@ TEST(an_image_that_needed_no_login_serves_everyone)
     image_free(attempt(owner, image->digest));
 }
 
-TEST(an_image_of_an_earlier_version_keeps_serving_while_the_registry_is_down)
+TEST(an_image_without_grants_needs_its_source_once)
 {
     scope(image_free) Oci__Image *image = NULL;
     scope(text_free) char *directory = NULL, *grants = NULL;
@@ -98,6 +98,8 @@ TEST(an_image_of_an_earlier_version_keeps_serving_while_the_registry_is_down)
     directory = stored_image_dir(image);
     grants = mem_format("%s/grants", directory);
     ck_assert_int_eq(tree_remove(grants), 0);
+    image_free(attempt((struct attempt){"private", "eve", "wrong", false}, image->digest));
+    image_free(attempt(owner, image->digest));
     layout_write(world, "down", "");
     image_free(attempt(owner, image->digest));
 }

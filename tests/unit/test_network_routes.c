@@ -119,18 +119,6 @@ TEST(tasks_wait_until_the_subnet_is_granted)
     ck_assert_uint_eq(host->segment_prefix, 24);
 }
 
-TEST(tasks_do_not_wait_for_managers_of_the_first_release)
-{
-    run_round(&(struct map_round){.host = host, .is_unsupported = true});
-    ck_assert_int_eq(admission(), 0);
-}
-
-TEST(tasks_do_not_wait_at_the_first_level)
-{
-    reconcile(NULL);
-    ck_assert_int_eq(admission(), 0);
-}
-
 TEST(a_worker_with_tasks_in_anothers_subnet_moves_when_they_have_ended)
 {
     const struct task_needs first = task(1), second = task(2);

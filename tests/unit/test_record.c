@@ -5,6 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/lab/rehearsal/record.h"
 #include "tests/unit/cases.h"
 
@@ -95,7 +97,7 @@ TEST(no_file_is_no_lab)
 #define OPTIONS                                                                                    \
     "\"options\":{\"managers\":1,\"zones\":1,\"workers\":0,\"runtime\":\"process\","               \
     "\"api_host\":\"127.0.0.1\",\"api_port\":4510,\"region\":\"us-east-1\","                       \
-    "\"account\":\"000000000000\"}"
+    "\"account\":\"000000000000\",\"capacity_providers\":\"\"}"
 #define NOBODY "{\"pid\":0,\"start_time\":0}"
 
 static const struct {
@@ -122,6 +124,23 @@ TEST(a_damaged_file_is_distinguished_from_an_intact_one, .rows = ROWS(files))
 
     write_text(files[_i].text);
     ck_assert_msg(record_load(dir, &record) == files[_i].outcome, "%s", files[_i].why);
+}
+
+static const char *const releases[] = {"0.1.0", "0.2.0", "0.3.0"};
+
+TEST(the_file_of_an_earlier_release_loads, .rows = ROWS(releases))
+{
+    scope(text_free) char *old = mem_format(TESTS_DIR "/released/%s/old-lab", releases[_i]);
+    scope(record_free) struct record *record = NULL;
+    json_auto_t *saved = NULL;
+
+    ck_assert_int_eq(record_load(old, &record), 0);
+    ck_assert_uint_eq(record->options.managers, 1);
+    ck_assert_uint_eq(record->options.workers, 2);
+    ck_assert_str_eq(record->options.runtime, "process");
+    ck_assert_int_eq(record_save(dir, record), 0);
+    saved = json_load_file(path, 0, NULL);
+    ck_assert(json_is_false(json_object_get(json_object_get(saved, "options"), "shares_postgres")));
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

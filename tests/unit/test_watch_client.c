@@ -43,12 +43,11 @@ static void on_wake(void *context)
     wakes++;
 }
 
-static void open_client(enum watch_resume resume, uint64_t unimplemented_retry_ms)
+static void open_client(enum watch_resume resume)
 {
     const struct watch_client_config config = {.response = &worker__say_response__descriptor,
                                                .first_retry_ms = FIRST_RETRY_MS,
                                                .max_retry_ms = MAX_RETRY_MS,
-                                               .unimplemented_retry_ms = unimplemented_retry_ms,
                                                .resume = resume,
                                                .on_result = on_result,
                                                .on_wake = on_wake};
@@ -105,7 +104,7 @@ TEST(the_backoff_doubles_up_to_its_limit_until_a_call_succeeds)
 {
     static const uint64_t pauses[] = {100, 200, 400, 500, 500};
 
-    open_client(WATCH_RESET_BACKOFF, 0);
+    open_client(WATCH_RESET_BACKOFF);
     for (int i = 0; i < ROWS(pauses); i++) {
         end(begin(), i % 2 ? GRPC_UNIMPLEMENTED : GRPC_UNAVAILABLE);
         watch_client_set_registered(client, true);
@@ -121,22 +120,13 @@ TEST(a_missing_connection_and_an_invalid_response_are_failures)
 {
     size_t call;
 
-    open_client(WATCH_RESET_BACKOFF, 0);
+    open_client(WATCH_RESET_BACKOFF);
     call = begin();
     calls[call].done(calls[call].context, GRPC_OK, "", (struct bytes){"\xff", 1});
     expect_pause(FIRST_RETRY_MS);
     has_connection = false;
     begin();
     expect_pause(2 * FIRST_RETRY_MS);
-}
-
-TEST(an_old_manager_may_have_a_pause_of_its_own)
-{
-    open_client(WATCH_RESET_BACKOFF, 9000);
-    end(begin(), GRPC_UNAVAILABLE);
-    expect_pause(FIRST_RETRY_MS);
-    end(begin(), GRPC_UNIMPLEMENTED);
-    expect_pause(9000);
 }
 
 static const struct {
@@ -153,7 +143,7 @@ TEST(a_new_registration_resumes_as_configured, .rows = ROWS(resumes))
 {
     size_t call;
 
-    open_client(resumes[_i].resume, 0);
+    open_client(resumes[_i].resume);
     end(begin(), GRPC_UNAVAILABLE);
     register_again();
     ck_assert_int_eq(watch_client_state(client), resumes[_i].if_paused);
@@ -169,7 +159,7 @@ TEST(the_failure_of_a_replaced_call_causes_no_backoff)
 {
     size_t first, second;
 
-    open_client(WATCH_RESET_BACKOFF, 0);
+    open_client(WATCH_RESET_BACKOFF);
     first = begin();
     second = begin();
     end(second, GRPC_OK);
@@ -181,7 +171,7 @@ TEST(the_failure_of_a_replaced_call_causes_no_backoff)
 
 TEST(a_call_ends_a_pause_and_a_wake_up_does_not)
 {
-    open_client(WATCH_RESET_BACKOFF, 0);
+    open_client(WATCH_RESET_BACKOFF);
     watch_client_pause(client, NEVER_MS);
     watch_client_wake(client, 10);
     run_for(10);
@@ -195,7 +185,7 @@ TEST(a_closed_client_outlives_its_calls_and_is_silent)
 {
     size_t first, second;
 
-    open_client(WATCH_RESET_BACKOFF, 0);
+    open_client(WATCH_RESET_BACKOFF);
     first = begin();
     second = begin();
     watch_client_wake(client, 0);

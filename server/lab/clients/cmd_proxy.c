@@ -136,8 +136,6 @@ int proxy_main(int argc, char **argv)
         return cli_failed(argv[0], "%s", no_lab);
     }
     r = client_files_load_authority(dir, &authority);
-    if (r < 0) /* An earlier version started the lab. */
-        r = client_files_write(dir, &record->options);
     if (r == 0)
         r = start_proxy(dir, &record->options, &port);
     if (r == 0)

@@ -63,8 +63,7 @@ static int fail(const struct teardown *teardown, int r)
 
 /* ---- without the daemon */
 
-/* Stop everything that is left of the lab, whose lock the caller holds. `record` may be NULL. It
- * also lists the processes of a lab started by an earlier version, which have no marker. */
+/* Stop everything that is left of the lab, whose lock the caller holds. `record` may be NULL. */
 static int clear(struct teardown *teardown, struct record *record)
 {
     size_t left;

@@ -12,6 +12,7 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/migrations/lab/lab_directory.h"
 #include "server/system/procfs.h"
 #include "storage/files/file.h"
 
@@ -37,7 +38,7 @@ void record_free(struct record *record)
     free(record);
 }
 
-/* The file lists spare workers separately from the other nodes, so that 0.1.0 can read it. */
+/* The file lists spare workers separately from the other nodes. */
 static size_t first_spare(const struct record *record)
 {
     return record->node_count - record->options.spare_workers;
@@ -71,6 +72,7 @@ static json_t *spares_json(const struct record *record)
     return spares;
 }
 
+/* Only the previous release reads "shares_postgres", and takes it as true if it is missing. */
 static json_t *record_json(const struct record *record)
 {
     const struct layout_options *o = &record->options;
@@ -84,8 +86,8 @@ static json_t *record_json(const struct record *record)
         "{s:i, s:{s:b, s:b, s:i, s:b, s:b, s:b, s:s, s:b, s:i, s:i, s:i, s:i, s:s, s:s, s:s, s:s, "
         "s:i, s:s, s:s}, s:o, s:o, s:o, s:s}",
         "version", VERSION, "options", "joins_in_order", o->joins_in_order, "moto", o->moto,
-        "aws_speed", (int)o->aws_speed, "shares_postgres", o->shares_postgres, "disks", o->disks,
-        "relay", o->relay, "latencies", o->latencies, "preload_tasks", o->preload_tasks, "managers",
+        "aws_speed", (int)o->aws_speed, "shares_postgres", false, "disks", o->disks, "relay",
+        o->relay, "latencies", o->latencies, "preload_tasks", o->preload_tasks, "managers",
         (int)o->managers, "zones", (int)o->zones, "workers", (int)o->workers, "fargate_workers",
         (int)o->fargate_workers, "runtime", o->runtime, "capacity_providers", o->capacity_providers,
         "insecure_registry", o->insecure_registry, "api_host", o->api_host, "api_port",
@@ -131,42 +133,39 @@ static bool read_count(const json_t *from, const char *key, unsigned *out)
     return true;
 }
 
+static bool read_flag(const json_t *from, const char *key, bool *out)
+{
+    const json_t *flag = json_object_get(from, key);
+
+    *out = json_is_true(flag);
+    return json_is_boolean(flag);
+}
+
 static bool read_options(const json_t *from, struct layout_options *out)
 {
     char *problem;
 
     if (!read_count(from, "managers", &out->managers) || !read_count(from, "zones", &out->zones) ||
         !read_count(from, "workers", &out->workers) ||
-        !read_count(from, "api_port", &out->api_port))
+        !read_count(from, "fargate_workers", &out->fargate_workers) ||
+        !read_count(from, "api_port", &out->api_port) ||
+        !read_count(from, "aws_speed", &out->aws_speed))
         return false;
     if (!read_text(from, "runtime", out->runtime, sizeof out->runtime) ||
         !read_text(from, "api_host", out->api_host, sizeof out->api_host) ||
         !read_text(from, "region", out->region, sizeof out->region) ||
-        !read_text(from, "account", out->account, sizeof out->account))
-        return false;
-    if (json_object_get(from, "fargate_workers") && /* Missing in older labs. */
-        !read_count(from, "fargate_workers", &out->fargate_workers))
-        return false;
-    /* This and the following members are missing in older labs too. */
-    if (json_object_get(from, "capacity_providers") &&
+        !read_text(from, "account", out->account, sizeof out->account) ||
         !read_text(from, "capacity_providers", out->capacity_providers,
-                   sizeof out->capacity_providers))
-        return false;
-    if (json_object_get(from, "insecure_registry") &&
+                   sizeof out->capacity_providers) ||
         !read_text(from, "insecure_registry", out->insecure_registry,
-                   sizeof out->insecure_registry))
-        return false;
-    if (json_object_get(from, "latencies") &&
+                   sizeof out->insecure_registry) ||
         !read_text(from, "latencies", out->latencies, sizeof out->latencies))
         return false;
-    if (json_object_get(from, "aws_speed") && !read_count(from, "aws_speed", &out->aws_speed))
+    if (!read_flag(from, "joins_in_order", &out->joins_in_order) ||
+        !read_flag(from, "relay", &out->relay) || !read_flag(from, "moto", &out->moto) ||
+        !read_flag(from, "disks", &out->disks) ||
+        !read_flag(from, "preload_tasks", &out->preload_tasks))
         return false;
-    out->shares_postgres = !json_is_false(json_object_get(from, "shares_postgres"));
-    out->joins_in_order = json_is_true(json_object_get(from, "joins_in_order"));
-    out->relay = json_is_true(json_object_get(from, "relay"));
-    out->moto = json_is_true(json_object_get(from, "moto"));
-    out->disks = json_is_true(json_object_get(from, "disks"));
-    out->preload_tasks = json_is_true(json_object_get(from, "preload_tasks"));
     problem = layout_problem(out);
     free(problem);
     return !problem;
@@ -248,6 +247,7 @@ int record_load(const char *dir, struct record **out)
         return r == -ENOENT || r == -ENOTDIR ? RECORD_ABSENT : err_new(r);
     json = json_loadfd(fd, JSON_REJECT_DUPLICATES, NULL);
     close(fd);
+    lab_directory_upgrade(json);
     record = read_record(json);
     json_decref(json);
     if (!record)

@@ -93,7 +93,6 @@ struct needs {
     Network__Scope *out;
     Network__Scope *visited; /* The groups and subnets whose rules have been added. */
     bool has_vpcs;           /* Users have created subnets in VPCs of their own. */
-    bool has_old_peers;      /* Some have ISOLATION_BY_CALLERS. */
 };
 
 static bool is_first_visit(struct needs *needs, const char *id)
@@ -132,14 +131,13 @@ static void add_groups(struct needs *needs, char *const *ids, size_t count, bool
         const char *id = count ? resolve_group_id(ids[i]) : DEFAULT_GROUP_ID;
         const Network__Group *group =
             is_first_visit(needs, id) ? layout_group(needs->layout, id) : NULL;
-        bool admits_any, calls_any;
+        bool admits_any;
 
         if (!group)
             continue;
         admits_any = add_rules(needs, group->vpc_id, group->ingress, group->n_ingress);
-        calls_any = add_rules(needs, group->vpc_id, group->egress, group->n_egress);
-        if (is_task && ((admits_any && needs->has_vpcs) || (calls_any && needs->has_old_peers &&
-                                                            vpc_id_is_user_created(group->vpc_id))))
+        add_rules(needs, group->vpc_id, group->egress, group->n_egress);
+        if (is_task && admits_any && needs->has_vpcs)
             map_scope_add(needs->out, map_key(group->vpc_id));
     }
 }
@@ -170,21 +168,11 @@ static void add_machine(struct needs *needs, const Network__Peer *own)
     }
 }
 
-static bool has_old_peers(const Network__Map *map)
-{
-    for (size_t i = 0; i < map->n_peers; i++)
-        if (map->peers[i]->host->subnet &&
-            map->peers[i]->host->isolation == NETWORK__ISOLATION__ISOLATION_BY_CALLERS)
-            return true;
-    return false;
-}
-
 /* Tasks come before the machine, because they need more of a group that both are in. */
 Network__Scope *map_needs(const Network__Map *map, const struct map_subjects *subjects)
 {
     scope(map_scope_free) Network__Scope *visited = map_scope_new();
-    struct needs needs = {map->layout, map_scope_new(), visited, has_vpcs(map->layout),
-                          has_old_peers(map)};
+    struct needs needs = {map->layout, map_scope_new(), visited, has_vpcs(map->layout)};
 
     if (layout_is_open(map->layout))
         return needs.out;

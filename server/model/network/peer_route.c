@@ -23,7 +23,7 @@ static bool has_overlay(const Network__Host *host)
            host->overlay_port <= UINT16_MAX;
 }
 
-bool peer_requires_overlay(const Network__Peer *peer)
+static bool requires_overlay(const Network__Peer *peer)
 {
     return peer->host->overlay == NETWORK__OVERLAY__OVERLAY_ALWAYS;
 }
@@ -32,7 +32,7 @@ enum peer_route_kind peer_route_between(const Network__Peer *a, const Network__P
 {
     bool both_have_overlay = has_overlay(a->host) && has_overlay(b->host);
 
-    if (peer_requires_overlay(a) || peer_requires_overlay(b))
+    if (requires_overlay(a) || requires_overlay(b))
         return both_have_overlay ? PEER_ROUTE_OVERLAY : PEER_ROUTE_BLOCKED;
     if (share_segment(a, b))
         return PEER_ROUTE_DIRECT;

@@ -19,7 +19,5 @@ enum peer_route_kind {
     PEER_ROUTE_BLOCKED, /* One requires the overlay, and the other has none. */
 };
 
-bool peer_requires_overlay(const Network__Peer *peer);
-
 /* Return the kind of route between two workers. Symmetric in `a` and `b`. */
 enum peer_route_kind peer_route_between(const Network__Peer *a, const Network__Peer *b);

@@ -4,8 +4,6 @@
  *
  *   COPY_COMMAND in PATH [archive] [directory]   extract standard input (server/system/tar.h)
  *   COPY_COMMAND out PATH [follow]               write a tar archive to standard output
- *
- * Workers before 0.4.0 report that there is no such program.
  */
 #pragma once
 

@@ -207,7 +207,7 @@ static bool is_too_early(const struct slot *slot, enum slot_command command, enu
 }
 
 /* Add a command for a slot of the backend, and for its twin in the fallback. The twin's response is
- * ignored, because an HAProxy that an older version started has no fallbacks until it reloads. */
+ * ignored, because an adopted HAProxy may have no fallbacks until it reloads. */
 static void add_slot_command(struct node *node, struct buffer *lines, const struct slots *slots,
                              size_t index, enum slot_command command)
 {

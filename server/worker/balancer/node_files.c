@@ -25,20 +25,6 @@ enum {
     MAX_READ_BYTES = 64 << 20,
 };
 
-/* Earlier versions stored the configuration outside the certificates directory. */
-static int move_configuration(const char *dir)
-{
-    scope(text_free) char *old_path = mem_format("%s/configuration", dir);
-    scope(buffer_fini) struct buffer content = {0};
-    int r;
-
-    node_file_read(dir, "configuration", &content);
-    if (content.len == 0)
-        return 0;
-    r = node_file_write(dir, CONFIGURATION_FILE, (struct bytes){content.base, content.len});
-    return r < 0 ? err_up(r) : unlink(old_path) < 0 ? err_new(-errno) : 0;
-}
-
 int node_files_init(const char *dir, bool keys_in_memory)
 {
     scope(text_free) char *certificates = mem_format("%s/" CERTIFICATES_DIR, dir);
@@ -48,7 +34,7 @@ int node_files_init(const char *dir, bool keys_in_memory)
         r = err_new(-errno);
     if (r == 0)
         r = private_files_move_dir(certificates, keys_in_memory);
-    return r < 0 ? err_up(r) : err_up(move_configuration(dir));
+    return err_up(r);
 }
 
 int node_file_write(const char *dir, const char *name, struct bytes content)

@@ -3,8 +3,7 @@
  * enough.
  *
  * by-digest/HEX/grants has an empty file for each identity and repository from which the image has
- * been obtained, or the file ANYONE once that has needed no task's login. An image without the
- * directory is from before version 0.4.0. Its users are unknown, so it stays open to all.
+ * been obtained, or the file ANYONE once that has needed no task's login.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -56,13 +55,32 @@ int image_grant(const struct image_source *source, const char *directory)
 bool image_is_granted(const struct image_source *source, const char *hex)
 {
     scope(text_free) char *directory = mem_format("%s/by-digest/%s", source->store->path, hex);
-    scope(text_free) char *grants = mem_format("%s/grants", directory);
-    scope(text_free) char *anyone = mem_format("%s/" ANYONE, grants);
+    scope(text_free) char *anyone = mem_format("%s/grants/" ANYONE, directory);
     scope(text_free) char *own = grant_path(source, directory);
 
-    if (access(grants, F_OK) < 0)
-        return errno == ENOENT && access(directory, F_OK) == 0;
     return access(anyone, F_OK) == 0 || access(own, F_OK) == 0;
+}
+
+int image_admit(const char *dir, const struct image_request *request, const Oci__Image *image)
+{
+    scope(image_store_fini) struct image_store store = {0};
+    scope(image_reference_fini) struct image_reference reference = {0};
+    const struct image_source source = {&store, &reference, request};
+    scope(text_free) char *directory = NULL;
+    const char *hex;
+    int r;
+
+    if (!text_starts_with(image->digest, "sha256:") ||
+        !image_reference_parse(request->reference, &reference))
+        return err_new(-EINVAL);
+    hex = image->digest + strlen("sha256:");
+    r = image_store_open(dir, &store);
+    if (r < 0 || image_is_granted(&source, hex))
+        return err_up(r);
+    directory = mem_format("%s/by-digest/%s", store.path, hex);
+    if (access(directory, F_OK) < 0)
+        return err_new(-errno);
+    return err_up(image_grant(&source, directory));
 }
 
 /* ---- local files */

@@ -91,6 +91,9 @@ int image_check(const char *dir);
 int image_acquire(const char *dir, const struct image_request *request, Oci__Image **out,
                   char **out_problem);
 
+/* Let the request's login use this stored image from now on, without querying the source. */
+int image_admit(const char *dir, const struct image_request *request, const Oci__Image *image);
+
 /* Return the member Healthcheck of the configuration of an image that `request` has acquired, or
  * NULL. This may query the image's source, once. The caller frees the result. */
 json_t *image_health_check(const char *dir, const struct image_request *request,

@@ -14,7 +14,6 @@
 enum {
     POLL_MS = 5000,
     JOB_POLL_MS = 100,
-    UNIMPLEMENTED_RETRY_MS = 60 * 1000,
     FIRST_RETRY_MS = 10 * 1000,  /* After a failed job. It doubles up to REFRESH_MS. */
     REFRESH_MS = 10 * 60 * 1000, /* Well below the hour after which a full disk drops an image. */
 };
@@ -220,7 +219,6 @@ struct prefetch *prefetch_open(uv_loop_t *loop, const struct prefetch_config *co
                                               .response = &prefetch__prefetch_response__descriptor,
                                               .first_retry_ms = POLL_MS,
                                               .max_retry_ms = POLL_MS,
-                                              .unimplemented_retry_ms = UNIMPLEMENTED_RETRY_MS,
                                               .resume = WATCH_KEEP_BACKOFF,
                                               .on_result = on_result,
                                               .on_wake = poll_job,

@@ -21,8 +21,6 @@ enum {
     POLL_MS = 50,
     MARGIN_MS = 1500, /* Added to the time for which a manager holds a call open. */
     RETRY_MS = 250,
-    UNIMPLEMENTED_RETRY_MS =
-        10000, /* For managers of version 0.1.0, which do not implement the call. */
     POLLS_PER_SWEEP = 10,
     LAB_TIMEOUT_MS = 10000,
 };
@@ -212,7 +210,6 @@ struct impairer *impairer_open(uv_loop_t *loop, const struct impairer_config *co
                                               .response = &impair__impair_response__descriptor,
                                               .first_retry_ms = RETRY_MS,
                                               .max_retry_ms = RETRY_MS,
-                                              .unimplemented_retry_ms = UNIMPLEMENTED_RETRY_MS,
                                               .resume = WATCH_KEEP_BACKOFF,
                                               .on_result = on_result,
                                               .on_wake = tick,

@@ -19,7 +19,7 @@ void log_output_init(struct log_output *output, Supervise__ShippedOutput *sent)
     scope(text_free) char *problem = NULL;
 
     *output = (struct log_output){.sent = sent};
-    if (*sent->begins) /* Only older managers accept a malformed pattern. */
+    if (*sent->begins) /* A stored definition may have a malformed pattern. */
         (void)log_events_parse(sent->begins, &output->begins, &problem);
 }
 

@@ -242,8 +242,7 @@ static void connect_next(struct client *client)
                                      &client->stream) == 0)
             return;
     }
-    refuse(client,
-           "No manager currently accepts this call from a task. Managers of Cais 0.1 accept none.");
+    refuse(client, "No manager currently accepts this call from a task.");
 }
 
 static void on_first_byte(uv_poll_t *poll, int status, int events)

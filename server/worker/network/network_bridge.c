@@ -42,7 +42,7 @@ static void write_configuration(const struct worker_net *net, struct buffer *out
     buffer_append_format(out,
                          "{\"cniVersion\":\"1.0.0\",\"name\":\"leases\",\"ipam\":{"
                          "\"dataDir\":\"%s\",\"ranges\":[[{\"subnet\":\"%s/%d\"}]]}}",
-                         net->path, ipv4_print(net->subnet, subnet), net->prefix);
+                         net->path, ipv4_print(net->subnet, subnet), WORKER_NET_PREFIX);
 }
 
 /* Read the plugin's error, which it prints as JSON on standard output. */

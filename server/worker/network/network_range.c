@@ -33,7 +33,7 @@ static int change_route(const struct worker_net *net, unsigned long how)
     struct rtentry route = {.rt_flags = RTF_UP | RTF_REJECT, .rt_metric = METRIC + 1};
 
     set_address(&route.rt_dst, net->subnet);
-    set_address(&route.rt_genmask, ~0U << (32 - net->prefix));
+    set_address(&route.rt_genmask, ~0U << (32 - WORKER_NET_PREFIX));
     if (fd < 0 || ioctl(fd, how, &route) < 0)
         return -errno;
     return 0;

@@ -189,7 +189,7 @@ void rules_write_table(const struct worker_net *net, struct buffer *out)
     char gateway[CIDR_TEXT_BYTES];
 
     inet_ntop(AF_INET, &first, address, sizeof address);
-    snprintf(subnet, sizeof subnet, "%s/%d", address, net->prefix);
+    snprintf(subnet, sizeof subnet, "%s/%d", address, WORKER_NET_PREFIX);
     buffer_append_format(out, table, net->name, subnet, ipv4_print(net->subnet + 1, gateway));
 }
 

@@ -304,7 +304,6 @@ static void read_bridge(struct worker_net *net)
         if (strcmp(route.device, net->name) != 0 || !vpc_has_address(route.to))
             continue; /* Public addresses are routed to the bridge, too. */
         net->subnet = route.to;
-        net->prefix = __builtin_popcount(route.mask);
         break;
     }
 }
@@ -319,7 +318,6 @@ static struct worker_net *net_new(const char *name)
     net->lock_fd = -1;
     if (sscanf(name, "cais%u-%u", &zone, &worker) == 2)
         net->subnet = subnet_of(zone, worker);
-    net->prefix = WORKER_NET_PREFIX;
     return net;
 }
 

@@ -44,11 +44,9 @@ struct worker_net {
     char *path;
     /* The name of the directory, the bridge and the nftables table. Points into `path`. */
     const char *name;
-    /* In host byte order; the first address is the bridge's. This and `prefix` are reliable only
+    /* In host byte order; the first address is the bridge's. It is reliable only
      * after the network has been locked. */
     uint32_t subnet;
-    /* Prefix length: WORKER_NET_PREFIX, unless an earlier version created the bridge. */
-    int prefix;
     int lock_fd; /* -1 if not locked. */
 };
 

@@ -73,10 +73,9 @@ static int wait_until_running(struct netlink *netlink, int device)
 }
 
 /* Give an interface an address in the worker's subnet, and bring it up. */
-static int bring_up(struct netlink *netlink, int device, const struct worker_net *net,
-                    uint32_t address)
+static int bring_up(struct netlink *netlink, int device, uint32_t address)
 {
-    const struct cidr own = cidr_of_tasks(address, (uint8_t)net->prefix, false);
+    const struct cidr own = cidr_of_tasks(address, WORKER_NET_PREFIX, false);
     int r = interface_address_add(netlink, device, &own);
 
     return err_up(r < 0 ? r : interface_set_up(netlink, device, 0));
@@ -118,7 +117,7 @@ static int prepare_bridge(struct netlink *host, const struct worker_net *net, in
         r = sysctl_set("ipv4/conf", net->name, "route_localnet", 1);
     if (r == 0)
         r = sysctl_set("ipv4/conf", "all", "forwarding", 1);
-    return err_up(r < 0 ? r : bring_up(host, *out_device, net, net->subnet + 1));
+    return err_up(r < 0 ? r : bring_up(host, *out_device, net->subnet + 1));
 }
 
 static int create_pair(struct netlink *host, int bridge, int netns_fd)
@@ -189,7 +188,7 @@ static int configure_task_end(void *context)
     if (r == 0)
         r = sysctl_set("ipv4/conf", TASK_NAME, "arp_notify", 1);
     if (r == 0)
-        r = bring_up(netlink, device, veth->net, veth->address);
+        r = bring_up(netlink, device, veth->address);
     if (r == 0)
         r = add_default_route(netlink, veth->net->subnet + 1);
     if (r == 0)

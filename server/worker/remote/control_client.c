@@ -162,7 +162,7 @@ int control_client_run(const Supervise__Container *container, Ask__Control *requ
     completion = fds[POLL_COMPLETION].fd = send_request(request);
     if (completion < 0) {
         fprintf(stderr, "%s\n",
-                completion == -ENOENT ? "the task was started by a worker older than version 0.4.0"
+                completion == -ENOENT ? "the task's supervisor accepts no requests"
                                       : "the task has stopped");
         return 1;
     }

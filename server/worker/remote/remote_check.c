@@ -15,7 +15,7 @@ struct check_job {
     uv_work_t work;
     struct remote_session *remote; /* NULL: the operator has disconnected. */
     char *dir, *oci;
-    Operator__Inspection *inspection; /* NULL if the leader is of 0.2.0. */
+    Operator__Inspection *inspection; /* NULL if the request has no valid plan. */
     struct pool_check *pool;          /* NULL: there is none to check. */
     bool is_for_doctor, containers, serves_balancers;
     struct buffer lines;

@@ -49,12 +49,11 @@ void watch_client_pause(struct watch_client *client, uint64_t pause_ms)
     must_succeed(uv_timer_start(&client->pause_timer, on_timer, pause_ms, 0));
 }
 
-static void back_off(struct watch_client *client, enum grpc_status status)
+static void back_off(struct watch_client *client)
 {
     const struct watch_client_config *config = &client->config;
-    bool is_too_old = status == GRPC_UNIMPLEMENTED && config->unimplemented_retry_ms > 0;
 
-    watch_client_pause(client, is_too_old ? config->unimplemented_retry_ms : client->retry_ms);
+    watch_client_pause(client, client->retry_ms);
     client->retry_ms *= 2;
     if (client->retry_ms > config->max_retry_ms)
         client->retry_ms = config->max_retry_ms;
@@ -103,7 +102,7 @@ static void deliver(struct watch_client *client, struct watch_result *result, st
     if (client->config.on_result(client->config.context, result))
         client->retry_ms = client->config.first_retry_ms;
     else if (!result->is_replaced && !client->is_closed)
-        back_off(client, result->status);
+        back_off(client);
     message_free(result->response);
 }
 
@@ -131,7 +130,7 @@ void watch_client_call(struct watch_client *client, const ProtobufCMessage *requ
         return;
     free(steal(client->pending));
     client->references--;
-    back_off(client, GRPC_UNAVAILABLE);
+    back_off(client);
 }
 
 void watch_client_call_on(struct watch_client *client, struct grpc_client *connection,

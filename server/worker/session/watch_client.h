@@ -44,8 +44,6 @@ struct watch_client_config {
 
     /* The pause after a failure doubles from the first of these to the second. */
     uint64_t first_retry_ms, max_retry_ms;
-    /* If not 0, the pause after a manager that is too old to have the call. */
-    uint64_t unimplemented_retry_ms;
     enum watch_resume resume;
 
     /* Called when a call has ended. Returns whether it succeeded, which resets the backoff.

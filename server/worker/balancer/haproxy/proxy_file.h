@@ -23,7 +23,7 @@
 
 enum {
     /* For up to this long after a reload, a replaced process may still send new requests to its own
-     * targets. One that version 0.2.0 configured does so until it has closed its connections. */
+     * targets. */
     PROXY_OVERLAP_S = 5,
     PROXY_FOREVER_S = 2000000, /* The longest timeout: HAProxy counts milliseconds in 31 bits. */
 };

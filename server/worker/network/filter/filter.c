@@ -72,14 +72,13 @@ static int find_bridge(struct facts *facts, struct filter_input *out)
 
     if (r < 0)
         return r == -ENODEV ? 0 : err_up(r);
-    facts->bridge = (struct filter_bridge){net->name, facts->mac, net->subnet, net->prefix};
+    facts->bridge = (struct filter_bridge){net->name, facts->mac, net->subnet, WORKER_NET_PREFIX};
     if (kernel_avoids_rewriting())
         facts->bridge.mac = NULL;
     out->bridge = &facts->bridge;
     return 0;
 }
 
-/* Records of version 0.1.0 have no ports. A task whose namespace is gone has no port to filter. */
 static int find_networks(const char *dir, struct facts *facts, struct filter_input *out)
 {
     const struct records *records = facts->records ? facts->records : &facts->read;
@@ -90,12 +89,8 @@ static int find_networks(const char *dir, struct facts *facts, struct filter_inp
     if (r < 0)
         return err_up(r);
     facts->networks = mem_new_array(Supervise__Network *, records->count + facts->hosts.count);
-    for (size_t i = 0; i < records->count; i++) {
-        r = filter_find_ports(records->list[i]);
-        if (r < 0 && r != -ENOENT && r != -EINVAL && r != -ENODATA)
-            return err_up(r);
+    for (size_t i = 0; i < records->count; i++)
         facts->networks[out->network_count++] = records->list[i];
-    }
     for (size_t i = 0; i < facts->hosts.count; i++)
         facts->networks[out->network_count++] = facts->hosts.list[i];
     out->networks = facts->networks;

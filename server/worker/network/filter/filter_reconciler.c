@@ -112,10 +112,8 @@ static void report_isolation(const struct map_round *round, bool is_applied)
 {
     Network__Isolation *isolation = &round->host->isolation;
 
-    if (!round->map || !round->map->version->scope)
-        *isolation = NETWORK__ISOLATION__ISOLATION_BY_CALLERS;
-    else if (map_isolates_inbound(round->map) &&
-             (is_applied || *isolation == NETWORK__ISOLATION__ISOLATION_INBOUND))
+    if (round->map && map_isolates_inbound(round->map) &&
+        (is_applied || *isolation == NETWORK__ISOLATION__ISOLATION_INBOUND))
         *isolation = NETWORK__ISOLATION__ISOLATION_INBOUND;
     else
         *isolation = NETWORK__ISOLATION__ISOLATION_PENDING;

@@ -42,7 +42,7 @@ static int write_plugin_state(const char *leases, uint32_t address)
 int last_address_restore(const struct worker_net *net)
 {
     scope(text_free) char *leases = mem_format("%s/leases", net->path);
-    const uint32_t first = net->subnet + 2, count = (UINT32_MAX >> net->prefix) - 2;
+    const uint32_t first = net->subnet + 2, count = (UINT32_MAX >> WORKER_NET_PREFIX) - 2;
     uint32_t last;
 
     if (mkdir(leases, 0700) < 0)

@@ -34,7 +34,7 @@ struct map_watch {
     Network__Map *map;
     Network__Host *host;
     struct silent_machines silent;
-    bool is_saved, is_check, is_unsupported;
+    bool is_saved, is_check;
     /* The last round's errors, one per reconciler; the final entry is for saving the map. */
     char *problems[MAP_RECONCILERS + 1];
     /* The group of this worker that was last logged as missing from the map. */
@@ -44,7 +44,6 @@ struct map_watch {
     uint64_t check_ms;        /* When the reconcilers run next, if nothing changes. */
     uint64_t drift_check_ms;  /* When they are next checked for drift. */
     Network__Host *sent_host; /* What the last call reported to the leader. */
-    bool was_unsupported;     /* According to the last response. */
     bool is_working;
 
     Network__Scope *needed, *sent_scope;
@@ -138,7 +137,6 @@ static void run_round(uv_work_t *work)
         .host = watch->host,
         .silent = watch->silent,
         .is_check = watch->is_check,
-        .is_unsupported = watch->is_unsupported,
     };
 
     if (watch->map && !watch->is_saved && watch->config.has_readers)
@@ -263,8 +261,6 @@ static void begin_round_if_due(struct map_watch *watch, uint64_t now_ms)
         return;
     watch->hold_ms = 0;
     watch->has_changed |= machine_watch_take(watch->machines, &watch->silent);
-    watch->has_changed |= watch->is_unsupported != watch->was_unsupported;
-    watch->is_unsupported = watch->was_unsupported;
     watch->is_check = finds_drift(watch, now_ms) || now_ms >= watch->check_ms;
     if (!watch->has_changed && !watch->is_check)
         return;
@@ -281,8 +277,6 @@ static bool on_result(void *context, struct watch_result *result)
 
     if (result->is_replaced)
         return false;
-    if (result->status == GRPC_OK || result->status == GRPC_UNIMPLEMENTED)
-        watch->was_unsupported = result->status == GRPC_UNIMPLEMENTED;
     if (!result->response || !map_is_valid((Network__Map *)result->response))
         return false;
     watch->response = (Network__Map *)steal(result->response);

@@ -42,8 +42,7 @@ struct map_round {
     struct silent_machines silent;
     /* The first run or a periodic one: other programs may have changed the machine. */
     bool is_check;
-    bool is_unsupported; /* The managers are of version 0.1.0 and have no map. */
-    bool is_saved;       /* Other processes read this map too. */
+    bool is_saved; /* Other processes read this map too. */
 };
 
 /* Keeps one part of the machine in sync with the map. */

@@ -110,16 +110,6 @@ static void add_nodes(const Network__Layout *layout, const Network__Peer *own,
     }
 }
 
-/* In 0.1.0, tasks reached other hosts from their own host's address, which also works where the
- * overlay's port is closed or the segment drops foreign addresses. An upgrade keeps this until
- * users opt in to more. */
-static void omit_machine_addresses(const Network__Peer *own, struct route_plan *route_plan)
-{
-    for (size_t i = 0; i < route_plan->count; i++)
-        if (!peer_requires_overlay(own) && !peer_requires_overlay(route_plan->list[i].peer))
-            route_plan->list[i].machine.count = 0;
-}
-
 static bool is_shared(const struct route_plan *route_plan, const struct peer_route *peer_route,
                       uint32_t address)
 {
@@ -183,8 +173,6 @@ void route_plan_build(const Network__Map *map, const Network__Peer *own,
     }
     add_nodes(map->layout, own, out);
     omit_shared_addresses(out);
-    if (layout_is_open(map->layout))
-        omit_machine_addresses(own, out);
 }
 
 void route_plan_free(struct route_plan route_plan)

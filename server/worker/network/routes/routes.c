@@ -151,8 +151,7 @@ static int keep_for_balancer(const struct routes *routes, const struct worker_ne
 static char *run_round(struct routes *routes, const struct map_round *round, struct worker_net *net,
                        struct netlink *netlink)
 {
-    const struct agreement_input input = {round->map, round->own, round->is_unsupported,
-                                          routes->zone, routes->address};
+    const struct agreement_input input = {round->map, round->own, routes->zone, routes->address};
     scope(interface_addresses_free) struct interface_addresses local_addresses = {0};
     scope(route_plan_free) struct route_plan plan = {0};
     struct segment segment = {0};
@@ -192,10 +191,7 @@ static void write_relevant(const struct map_round *round, struct buffer *out)
 {
     Network__Layout layout = NETWORK__LAYOUT__INIT;
     Network__Map map = NETWORK__MAP__INIT;
-    bool is_open = round->map && layout_is_open(round->map->layout);
 
-    buffer_append(out, &is_open, sizeof is_open);
-    buffer_append(out, &round->is_unsupported, sizeof round->is_unsupported);
     if (!round->map)
         return;
     layout.nodes = round->map->layout->nodes;
@@ -203,7 +199,7 @@ static void write_relevant(const struct map_round *round, struct buffer *out)
     map.layout = &layout;
     map.peers = round->map->peers;
     map.n_peers = round->map->n_peers;
-    map.complete = round->map->version->number > 0;
+    map.complete = true; /* Without peers, a map must still differ from none. */
     append_packed(&map.base, out);
 }
 

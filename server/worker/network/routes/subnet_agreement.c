@@ -32,7 +32,7 @@ char *agreement_refusal(const char *dir)
         return NULL;
     return mem_format("the subnet %s/%d belongs to another worker or contains machines: this "
                       "worker moves to another once its tasks have stopped (cais workers drain)",
-                      ipv4_print(net->subnet, first), net->prefix);
+                      ipv4_print(net->subnet, first), WORKER_NET_PREFIX);
 }
 
 /* `net` must be locked. */
@@ -102,8 +102,8 @@ static int move(struct worker_net *net, const struct agreement_input *input,
         return err_up(r);
     moved = worker_net_move(net, input->zone, input->address, avoided);
     if (moved == 0)
-        log_info("network.subnet_moved from=%s/%d to=%s/%d", before, net->prefix,
-                 ipv4_print(net->subnet, after), net->prefix);
+        log_info("network.subnet_moved from=%s/%d to=%s/%d", before, WORKER_NET_PREFIX,
+                 ipv4_print(net->subnet, after), WORKER_NET_PREFIX);
     r = range_reject(net);
     return err_up(moved < 0 ? moved : r);
 }
@@ -148,15 +148,14 @@ static int resolve_subnet(struct worker_net *net, const struct agreement_input *
 
 int agreement_update(struct worker_net *net, const struct agreement_input *input)
 {
-    bool is_not_needed = input->is_unserved || (input->map && input->map->version->number == 0);
     int outcome, r;
 
-    if (!is_not_needed && !input->map)
+    if (!input->map)
         return AGREEMENT_PENDING;
     r = worker_net_lock(net);
     if (r < 0)
         return err_new(r);
-    outcome = is_not_needed ? AGREEMENT_NOT_NEEDED : resolve_subnet(net, input);
+    outcome = resolve_subnet(net, input);
     r = outcome < 0 ? outcome : set_marks(net, outcome);
     worker_net_unlock(net);
     return r < 0 ? err_up(r) : outcome;

@@ -11,9 +11,8 @@
 #include "server/worker/network/network_subnet.h"
 
 enum agreement_outcome {
-    AGREEMENT_PENDING = 1,    /* The managers have not granted the subnet yet. */
-    AGREEMENT_CONTESTED = 2,  /* The subnet belongs to another worker, and this one cannot move. */
-    AGREEMENT_NOT_NEEDED = 3, /* These managers do not assign subnets. */
+    AGREEMENT_PENDING = 1,   /* The managers have not granted the subnet yet. */
+    AGREEMENT_CONTESTED = 2, /* The subnet belongs to another worker, and this one cannot move. */
 };
 
 /* Call when the worker starts. Unless it has tasks, new tasks wait for agreement_update(). */
@@ -21,10 +20,8 @@ int agreement_begin(struct worker_net *net);
 
 /* The worker's current knowledge of the cluster. */
 struct agreement_input {
-    /* NULL if there is no map. With is_unserved there will never be one. */
-    const Network__Map *map;
+    const Network__Map *map;  /* NULL if there is none yet. */
     const Network__Peer *own; /* Points into `map`, or is NULL. */
-    bool is_unserved;
     const char *zone, *address;
 };
 

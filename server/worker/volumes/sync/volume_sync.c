@@ -22,7 +22,6 @@ enum {
     MARGIN_MS = 5000, /* Added to the time for which a manager holds a call open. */
     FIRST_RETRY_MS = 100,
     MAX_RETRY_MS = 5000,
-    UNIMPLEMENTED_RETRY_MS = 60000, /* An upgrade brings a new registration, which ends it. */
     REMOVAL_RETRY_MS = 2000,
 };
 
@@ -263,7 +262,6 @@ struct volume_sync *volume_sync_open(uv_loop_t *loop, const struct volume_sync_c
                                               .response = &volume__sync_response__descriptor,
                                               .first_retry_ms = FIRST_RETRY_MS,
                                               .max_retry_ms = MAX_RETRY_MS,
-                                              .unimplemented_retry_ms = UNIMPLEMENTED_RETRY_MS,
                                               .resume = WATCH_REPLACE_CALL,
                                               .on_result = on_result,
                                               .on_wake = tick,
