@@ -84,7 +84,7 @@ def test_managers_that_differ_or_are_silent(cluster):
 
     cluster.kill("m2")
     terminal.watch("doctor")
-    assert "m2" in terminal.follow("version. Try `cais doctor", on=advice.Terminal(CAIS_DIR=cluster.path / "m2"), succeeds=False)
+    assert "m2" in terminal.follow("overloaded. Try `cais doctor", on=advice.Terminal(CAIS_DIR=cluster.path / "m2"), succeeds=False)
 
 
 def test_a_task_that_an_evacuation_holds_moves(cluster):
