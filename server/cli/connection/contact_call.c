@@ -12,6 +12,7 @@
 #include "server/base/mem.h"
 #include "server/base/safe_text.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/connection/aws_profile.h"
 #include "server/cli/reply.h"
@@ -71,10 +72,10 @@ static const char *reason(const char *place, int r)
 {
     if ((r == -ECONNREFUSED || r == -EPROTO) && lacks_port(place))
         return "no manager responds there: is the port missing? The default is :4510";
-    if (!strstr(place, "://") && (r == -ENOENT || r == -ECONNREFUSED))
+    if (!url_has_scheme(place) && (r == -ENOENT || r == -ECONNREFUSED))
         return "no manager is running there (use --dir for another directory, or --endpoint for "
                "another machine)";
-    if (!strstr(place, "://") && r == -EACCES)
+    if (!url_has_scheme(place) && r == -EACCES)
         return "permission denied: only the directory's owner can use it; other users need "
                "--endpoint";
     if (r == -ENOTSUP)

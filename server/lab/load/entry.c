@@ -8,6 +8,7 @@
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 #include "server/worker/balancer/haproxy/proxy_file.h"
 
 enum { HTTP_PORT = 80, HTTPS_PORT = 443 };
@@ -105,10 +106,10 @@ static const char *follow_authority(struct service_entry *entry, const char *tex
 /* Returns the location's path, which may be relative, or NULL if it is elsewhere. */
 static const char *follow_origin(struct service_entry *entry, const char *location)
 {
-    if (text_starts_with(location, "https://"))
-        return follow_authority(entry, location + strlen("https://"), true);
-    if (text_starts_with(location, "http://"))
-        return follow_authority(entry, location + strlen("http://"), false);
+    const char *authority = url_after_http(location);
+
+    if (*authority)
+        return follow_authority(entry, authority, text_starts_with(location, "https:"));
     if (text_starts_with(location, "//"))
         return follow_authority(entry, location + strlen("//"), entry->is_tls);
     return location[strcspn(location, ":/?")] == ':' ? NULL : location;
