@@ -35,7 +35,7 @@ FORKS = (
 STRTOULS = (
     "server/base/number.c", "proto/codec/json_parse.c", "server/model/task/service_connect.c", "proto/wire/form.c", "server/api/cloudmap/names.c",
     "server/api/cloudtrail/lookup.c", "server/api/logs/events.c", "server/api/logs/streams.c", "server/api/operator/commands.c",
-    "server/services/s3/api/document.c", "server/worker/balancer/health/matcher.c", "server/worker/balancer/health/probe_text.c",
+    "server/services/s3/api/document.c", "server/worker/balancer/health/matcher.c",
     "server/worker/balancer/node_refusals.c",
     "server/policy/", "server/net/response_parser.c", "server/cli/logs/stored_logs.c", "server/lab/faults/kinds/steal.c",
     "server/services/s3/manager/s3_body.c", "server/worker/network/connect/",
@@ -77,6 +77,15 @@ LEVEL_READERS = (
     "server/migrations/state/", "server/consensus/core/", "server/api/ecs/cluster/apply_cluster.c", "server/api/state/verify.c",
     "server/consensus/members/member_changes.c", "server/manager/dispatch/reports.c", "server/manager/http/status.c",
     "server/manager/features/prometheus/manager_health.c", "server/manager/manager_core.c", "server/manager/startup.c",
+)
+# Plumbing that exists once: the pattern of a copy, what to use, and where the pattern is right.
+COPIES = (
+    (r"(?i)\\xef\\xbb\\xbf|\\xff\\xfe|\\ufeff", "server/base/bom.h", ("server/base/bom.c", "tests/")),
+    (r"(?i)0x0*100000001b3|1099511628211|0x0*1000193|16777619", "server/base/fnv.h", ()),
+    (r'strstr\([^;"]*"://"\)', "server/base/url.h", ("server/base/url.c", "tests/")),
+    (r'(?:cmp|scanf|starts_with\w*)\([^;"]*"HTTP/[1%]', "response_status() of server/net/response_parser.h",
+     ("server/net/response_parser.c", "tests/")),
+    (r"== (\S+)\) \{\s*\1 = [^;]*;\s*\S+ =\s*mem_resize\([^;]*;\s*\}", "mem_reserve() or mem_grow() of server/base/mem.h", ()),
 )
 # A C file outside these is built by no target.
 BUILT = re.compile(
@@ -144,6 +153,13 @@ def banned_calls(path, text):
         if code[found.start() - 1:found.start()] in (".", ">") or path.startswith(right or "\0"):
             continue
         yield line_of(code, found.start()), f"{name}() is not used here: take {instead}"
+
+
+def copied_plumbing(path, text):
+    for pattern, instead, right in COPIES:
+        if path != instead and not path.startswith(right):
+            for found in re.finditer(pattern, text):
+                yield line_of(text, found.start()), f"this exists once: use {instead}"
 
 
 def bare_reads(path, text):
@@ -447,7 +463,7 @@ def too_long(path, text):
         yield count, f"{count} lines: two files, or more (limit {LINES_MAX})"
 
 
-C_RULES = (banned_calls, bare_reads, foreign_state, level_reads, header_shape, c_tabs, is_built)
+C_RULES = (banned_calls, copied_plumbing, bare_reads, foreign_state, level_reads, header_shape, c_tabs, is_built)
 RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose, versions_in_pages, retired_words, names_in_console_text, vague_test_names)
 
 
