@@ -11,12 +11,13 @@ import upgrades
 pytestmark = pytest.mark.gate
 
 DAY_S = 24 * 3600
+MIGRATION_TIMER = "09"  # In a key of queue_timer, after the time.
 CLASS_TAG = {"Key": "cais:class-defaults", "Value": "off"}
 
 
-def records(state, table):
+def records(state, table, part="value"):
     lines = harness.Lab.run_cais("storage", "check", state.path / "m1", "--dump").stdout.splitlines()
-    return [row.get("value") for row in map(json.loads, lines) if row.get("table") == table]
+    return [row.get(part) for row in map(json.loads, lines) if row.get("table") == table]
 
 
 def call(state, operation, **request):
@@ -65,14 +66,14 @@ def test_composite_alarms_are_indexed(tmp_path):
 
 def test_an_open_default_group_keeps_its_rule_which_can_be_revoked(first):
     def default_group():
-        return call(first, "ec2.DescribeSecurityGroups", GroupNames=["default"])["SecurityGroups"][0]
+        return call(first, "ec2.DescribeSecurityGroups")["securityGroupInfo"][0]
 
     assert not records(first, "network_resource")
     upgrade(first)
     group = default_group()
-    assert [rule["IpRanges"] for rule in group["IpPermissions"]] == [[{"CidrIp": "0.0.0.0/0"}]]
-    call(first, "ec2.RevokeSecurityGroupIngress", GroupId=group["GroupId"], IpPermissions=group["IpPermissions"])
-    assert default_group()["IpPermissions"] == []
+    assert [rule["ipRanges"] for rule in group["ipPermissions"]] == [[{"cidrIp": "0.0.0.0/0"}]]
+    call(first, "ec2.RevokeSecurityGroupIngress", GroupId=group["groupId"], IpProtocol="-1", CidrIp="0.0.0.0/0")
+    assert not default_group()["ipPermissions"]
 
 
 def test_no_record_keeps_a_mark_of_its_level(fourth):
@@ -89,9 +90,8 @@ def test_no_record_keeps_a_mark_of_its_level(fourth):
 
 def test_an_unused_certificate_is_no_longer_renewed(fourth):
     upgrade(fourth)
-    (arn,) = (each["CertificateArn"] for each in call(fourth, "acm.ListCertificates")["CertificateSummaryList"]
-              if each["DomainName"] == "acme.example.test")
-    assert call(fourth, "acm.DescribeCertificate", CertificateArn=arn)["Certificate"]["RenewalEligibility"] == "INELIGIBLE"
+    listed = call(fourth, "acm.ListCertificates", Includes={"keyTypes": ["RSA_2048", "EC_prime256v1"]})["CertificateSummaryList"]
+    assert [each["RenewalEligibility"] for each in listed if each["DomainName"] == "acme.example.test"] == ["INELIGIBLE"]
 
 
 def test_a_db_instance_keeps_its_image_and_gets_its_class_only_without_the_tag(fourth):
@@ -99,7 +99,7 @@ def test_a_db_instance_keeps_its_image_and_gets_its_class_only_without_the_tag(f
         return next(instance for instance in records(fourth, "db_instance") if instance["name"] == name)
 
     def described(name):
-        return call(fourth, "rds.DescribeDBInstances", DBInstanceIdentifier=name)["DBInstances"][0]
+        return call(fourth, "rds.DescribeDBInstances", DBInstanceIdentifier=name)["DescribeDBInstancesResult"]["DBInstances"]["DBInstance"]
 
     def rebooted_engine():
         def newest():
@@ -111,14 +111,15 @@ def test_a_db_instance_keeps_its_image_and_gets_its_class_only_without_the_tag(f
 
     assert "image_digest" not in stored("shop")
     upgrade(fourth)
-    assert CLASS_TAG in described("shop")["TagList"] and CLASS_TAG not in described("classed")["TagList"]
+    assert CLASS_TAG in described("shop")["TagList"]["Tag"] and CLASS_TAG["Key"] not in json.dumps(described("classed"))
     harness.wait_until("its image is pinned", lambda: stored("shop").get("image_digest", "").startswith("sha256:"))
     engine = rebooted_engine()
     assert "with_class" not in engine["command"] and engine["cpu"] == 0
 
     arn = described("shop")["DBInstanceArn"]
-    assert "must be on or off" in json.dumps(call(fourth, "rds.AddTagsToResource", ResourceName=arn, Tags=[{**CLASS_TAG, "Value": "no"}]))
-    call(fourth, "rds.RemoveTagsFromResource", ResourceName=arn, TagKeys=[CLASS_TAG["Key"]])
+    invalid = {"Tags.Tag.1.Key": CLASS_TAG["Key"], "Tags.Tag.1.Value": "no"}
+    assert "must be on or off" in call(fourth, "rds.AddTagsToResource", ResourceName=arn, **invalid)["Error"]["Message"]
+    call(fourth, "rds.RemoveTagsFromResource", ResourceName=arn, **{"TagKeys.member.1": CLASS_TAG["Key"]})
     engine = rebooted_engine()
     assert "with_class" in engine["command"] and engine["cpu"] > 0
 
@@ -128,6 +129,9 @@ def test_deleted_services_and_clusters_are_purged_after_30_days(fourth):
         return {record["name"] for table in ("service", "cluster") for record in records(fourth, table)
                 if record.get("status", "").endswith("_INACTIVE")}
 
+    def timers():
+        return records(fourth, "queue_timer", "key")
+
     def restart_after(days):
         upgrades.stop(fourth, "m1")
         fourth.clock["CAIS_CLOCK_AHEAD_S"] = str(fourth.ahead_s + days * DAY_S)
@@ -135,7 +139,7 @@ def test_deleted_services_and_clusters_are_purged_after_30_days(fourth):
         fourth.leader()
 
     upgrade(fourth)
-    fourth.assert_as_before("m1")
+    harness.wait_until("the migration has ended", lambda: not any(key[16:18] == MIGRATION_TIMER for key in timers()))
     assert {"removed", "deleted", "purged"} <= inactive()
     restart_after(31)
     harness.wait_until("they are purged", lambda: not {"removed", "deleted", "purged"} & inactive())

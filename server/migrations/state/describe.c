@@ -31,7 +31,7 @@ static int find_unused_certificates(struct upgrade_search *search)
 
     scan.error = certificate_uses_read(render->txn, render->settings, &uses);
     while (scan_next(&scan, &order))
-        if (order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_ACME &&
+        if (order->issuer == STATE__CERTIFICATE_ISSUER__ISSUER_ACME && order->issued_count > 0 &&
             !order->renews_only_if_used && !certificate_user(&uses, order->id, 0))
             upgrade_report(search, certificate_arn(render->settings, order->id));
     return err_up(scan.error);
