@@ -258,7 +258,6 @@ static const struct managed_policy policies[] = {
        ALLOW(LIST("secretsmanager:*", "ec2:DescribeSecurityGroups", "ec2:DescribeSubnets",
                   "ec2:DescribeVpcs", "tag:GetResources"))),
 
-    /* Level 3. */
     AT(ROLE, "AWSAppRunnerServicePolicyForECRAccess", "To pull images",
        ALLOW(LIST("ecr:GetAuthorizationToken", "ecr:BatchCheckLayerAvailability",
                   "ecr:GetDownloadUrlForLayer", "ecr:BatchGetImage", "ecr:DescribeImages"))),

@@ -1,6 +1,6 @@
-"""A rolling upgrade of three managers with 100,000 tasks, whose leader is killed while the tasks are converted.
+"""A rolling upgrade of three managers with 100,000 tasks, whose leader is killed right after the level has risen.
 
---from names the older program. Without it the managers are only restarted.
+--from names the previous release's program. Without it the managers are only restarted.
 """
 import itertools
 import json
@@ -27,10 +27,8 @@ def described(api):
         token = {"nextToken": page["nextToken"]}
 
 
-def unconverted(managers, name):
-    """Verify a stopped manager's tables, and return how many tasks have the layout of level 2."""
-    report = common.run([harness.CAIS, "storage", "check", managers.path / name, "--json"], timeout=c1m.BOUND_S)
-    return json.loads(report)["records"]["task_of_cluster"]
+def verify(managers, name):
+    common.run([harness.CAIS, "storage", "check", managers.path / name], timeout=c1m.BOUND_S)
 
 
 def upgrade(managers, name):
@@ -66,14 +64,15 @@ def run(_):
         time.sleep(KILL_AFTER_S)
         leader = managers.leader()
         managers.kill(leader)
-        figures = {"upgrade_tasks": len(before), "upgrade_unconverted_at_kill": unconverted(managers, leader)}
+        verify(managers, leader)
+        figures = {"upgrade_tasks": len(before)}
         restart(managers, leader)
         time.sleep(common.size(2 * c1m.LOST_S, 0))  # A worker that has not come back would be lost by then.
         after = described(managers.api(managers.leader()))
         hollow.wait_for_counters()
         figures["upgrade_tasks_changed"] = sum(old != new for old, new in itertools.zip_longest(before, after))
         figures["upgrade_tasks_stopped"] = hollow.total("stopped")
-        names = managers.names()
-        for name in names:
+        for name in managers.names():
             managers.kill(name)
-        return figures | {"upgrade_unconverted_at_end": sum(unconverted(managers, name) for name in names)}
+            verify(managers, name)
+        return figures

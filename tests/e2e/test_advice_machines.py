@@ -25,10 +25,9 @@ def terminal_on(machine, site):
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
-    """At level 3, internal load balancers still answer at floating addresses."""
     with machines.Machines(tmp_path_factory.mktemp("site")) as made:
         nodes = [made.machine(name) for name in "ab"]
-        made.managers(*nodes, more=("--max-level", 3))
+        made.managers(*nodes)
         for node in nodes:
             node.worker("--balancer", node.address)
             made.instance(node.name)
@@ -56,16 +55,11 @@ def test_floating_addresses(site, terminal):
     outside = site.machine("office")
     with machines.inside(site.network(outside)):
         wait_until("the API answers there", lambda: harness.fetch((ADDRESS, machines.API_PORT), path="/cais/status"))
-    wait_until("so does the internal load balancer", lambda: site.fetch(outside, ADDRESS) == "ok")
-
-    for manager in site.manager_daemons:
-        manager.stop()
-        manager.words = manager.words[:-2]
-        manager.start()
-        site.leader()
-    wait_until("the cluster is upgraded", lambda: "Run `aws elbv2 add-tags" in terminal.refresh())
-    terminal.follow("%s `aws elbv2 add-tags --resource-arns %s --tags Key=%s,Value=off`,")
-    wait_until("it no longer answers there", lambda: site.fetch(outside, ADDRESS) is None)
+    elb = site.client("elbv2")
+    assert site.fetch(outside, ADDRESS) is None
+    elb.add_tags(ResourceArns=[elb.describe_load_balancers()["LoadBalancers"][0]["LoadBalancerArn"]],
+                 Tags=[{"Key": "cais:floating-addresses", "Value": "on"}])
+    wait_until("with the tag, so does the internal load balancer", lambda: site.fetch(outside, ADDRESS) == "ok")
 
 
 def test_a_worker_that_cannot_filter(site):

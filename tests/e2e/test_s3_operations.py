@@ -168,13 +168,13 @@ class Site:
 
 
 @contextlib.contextmanager
-def open_site(path, name, keys_line, *options):
+def open_site(path, name, keys_line):
     (path / "keys").touch(0o600)
     (path / "keys").write_text(f"aws_access_key_id = a\naws_secret_access_key = b\n{keys_line}\n")
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Store) as store, contextlib.closing(Managers(path)) as managers:
         threading.Thread(target=store.serve_forever).start()
         try:
-            managers.bootstrap(name, "a", "--s3", f"http://127.0.0.1:{store.server_port}", "--s3-keys", path / "keys", *options)
+            managers.bootstrap(name, "a", "--s3", f"http://127.0.0.1:{store.server_port}", "--s3-keys", path / "keys")
             yield Site(managers, store)
             managers.children[name].terminate()
             assert managers.wait_end(name) == 0
@@ -307,16 +307,3 @@ def test_a_buckets_policy_covers_the_files_of_a_task_without_a_role(site):
     register("test.env")
     with pytest.raises(ecs.exceptions.AccessDeniedException, match="explicit deny"):
         register("prod.env")
-
-
-def test_operations_of_version_0_2_still_work_at_level_2(tmp_path):
-    with open_site(tmp_path, "m2", "", "--max-level", 2) as old:
-        assert [old.send(ROWS[name]) for name in ("CreateBucket", "GetBucketLocation", "PutBucketPolicy", "DeleteBucket")] == [200, 200, 400, 200]
-        assert old.send(Row("PUT /shop?lifecycle", body="any rule")) == 200 and old.store.bodies == [b"any rule"]
-        assert old.send(Row("PUT /shop?tagging", body="any tag")) == 200 and old.store.bodies == [b"any tag"]
-        assert old.send(ROWS["TagResource"]) == 200 and b"<Key>k0</Key>" in old.store.bodies[-1]
-        secrets = old.managers.client(old.name, service="secretsmanager")
-        arn = secrets.create_secret(Name="db")["ARN"]
-        assert secrets.delete_resource_policy(SecretId="db")["ARN"] == arn
-        with pytest.raises(secrets.exceptions.ResourceNotFoundException):
-            secrets.delete_resource_policy(SecretId="absent")

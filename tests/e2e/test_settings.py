@@ -11,6 +11,7 @@ import botocore.exceptions
 import pytest
 
 import harness
+import released
 from harness import HANG_S, wait_until
 from managers import Managers
 from own_machine import on_a_machine_of_its_own
@@ -217,14 +218,8 @@ def test_flags_are_inherited_compared_and_overridden(cluster):
     assert hosts() == ["one"] * 3
 
 
-def test_settings_need_level_three(cluster):
-    cluster.bootstrap("m1", "a", "--max-level", 2)
-    cluster.leader()
-    for words in (["list"], ["set", "voters=5"]):
-        done = run(cluster, *words)
-        assert done.returncode == 1 and "level" in done.stderr
-    cluster.run_cais("m1", "backup", cluster.path / "saved")
-    assert "has no settings" in harness.Lab.run_cais("restore", cluster.path / "saved", cluster.path / "m2").stdout
+def test_the_restore_of_a_backup_without_settings_says_so(tmp_path):
+    assert "has no settings" in harness.Lab.run_cais("restore", released.TOOLS / "0.2.0/k1.backup", tmp_path / "m1").stdout
 
 
 def test_a_restore_does_not_reach_the_real_servers_by_accident(cluster, tmp_path):

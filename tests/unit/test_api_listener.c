@@ -355,24 +355,6 @@ TEST(unsupported_udp_listener_settings_are_refused_by_name)
                       listener, dns);
 }
 
-TEST(a_load_balancer_reports_nodes_that_are_too_old_for_udp)
-{
-    scope(text_free) char *network = make_balancer("net", ",'Type':'network'");
-    scope(text_free) char *dns = make_group_of("UDP"), *before = NULL, *after = NULL;
-
-    cluster_balancers = "192.0.2.1";
-    register_worker(1);
-    balancing_do("CreateListener", LISTENER_OF, network, "UDP", dns);
-    before = extract_text(balancing_ok("DescribeLoadBalancers", "{'Names':['net']}"),
-                          "LoadBalancers.0.State.Reason");
-    ck_assert_ptr_nonnull(strstr(before, "serves UDP listeners: upgrade"));
-    cluster_capability = BALANCER_UDP_ATTRIBUTE;
-    register_worker(1);
-    after = extract_text(balancing_ok("DescribeLoadBalancers", "{'Names':['net']}"),
-                         "LoadBalancers.0.State.Reason");
-    ck_assert_str_eq(after, "(absent)");
-}
-
 /* ---- rules */
 
 /* Check the priorities of a listener's rules, in order, such as "1 5 default ". */

@@ -11,7 +11,6 @@ static void set_up(void)
 {
     world_open();
     cluster_balancers = NULL;
-    cluster_capability = BALANCER_UDP_ATTRIBUTE;
 }
 
 /* Create a network load balancer, if it is new, and a listener with its own target group. */

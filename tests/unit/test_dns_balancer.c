@@ -10,7 +10,6 @@
 
 static struct dns_nodes *nodes;
 static uint64_t now_ms;
-static bool serves_udp; /* Whether the next worker added serves UDP. */
 
 static void put_balancer(const char *type, const char *scheme, const char *subnet)
 {
@@ -32,21 +31,20 @@ static void put_balancer(const char *type, const char *scheme, const char *subne
 
 static void put_worker(uint64_t seq, const char *zone, const char *addresses, bool connected)
 {
-    Ecs__Attribute attribute = ECS__ATTRIBUTE__INIT, udp = ECS__ATTRIBUTE__INIT;
-    Ecs__Attribute *attributes[] = {&attribute, &udp};
+    Ecs__Attribute attribute = ECS__ATTRIBUTE__INIT;
+    Ecs__Attribute *attributes[] = {&attribute};
     State__Worker worker = STATE__WORKER__INIT;
     State__WorkerUsage usage = STATE__WORKER_USAGE__INIT;
     char *id = mem_format("%032x", (unsigned)seq);
 
     attribute.name = T(BALANCER_ATTRIBUTE);
     attribute.value = T(addresses);
-    udp.name = T(BALANCER_UDP_ATTRIBUTE);
     worker.seq = seq;
     worker.id = id;
     worker.zone = T(zone);
     worker.address = T("10.0.9.9");
     worker.attributes = attributes;
-    worker.n_attributes = addresses ? 1 + serves_udp : 0;
+    worker.n_attributes = addresses ? 1 : 0;
     usage.connected = connected;
     ck_assert_int_eq(table_add_worker(w.txn, &worker, &usage), 0);
     free(id);
@@ -167,26 +165,6 @@ TEST(unreachable_nodes_leave_unless_they_are_the_last)
         dns_nodes_set_unreachable(nodes, (void *)message_copy(&list.base));
         expect(name, steps[i].left);
     }
-}
-
-TEST(nodes_that_serve_no_udp_leave_the_name_to_those_that_do)
-{
-    Elbv2__CreateListenerRequest spec = ELBV2__CREATE_LISTENER_REQUEST__INIT;
-    State__Listener listener = STATE__LISTENER__INIT;
-
-    put_balancer("network", "internet-facing", "subnet-0a1b2c3d4e5f60718");
-    spec.protocol = T("UDP");
-    listener.seq = listener.load_balancer_seq = 1;
-    listener.id = T(ID);
-    listener.spec = &spec;
-    ck_assert_int_eq(table_put(w.txn, &listener_table, &listener), 0);
-    expect("my-web-" ID ".eu-1.elb.internal", "10.0.1.2 10.0.2.2 ");
-    serves_udp = true;
-    put_worker(5, "a", "10.0.1.5", true);
-    expect("my-web-" ID ".eu-1.elb.internal", "10.0.1.5 ");
-    spec.protocol = T("TCP");
-    ck_assert_int_eq(table_put(w.txn, &listener_table, &listener), 0);
-    expect("my-web-" ID ".eu-1.elb.internal", "10.0.1.2 10.0.2.2 10.0.1.5 ");
 }
 
 /* `letters` gives the state of the target on workers 1 and 2, in zones a and b: (h)ealthy,

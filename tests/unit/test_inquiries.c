@@ -54,11 +54,10 @@ static void on_done(struct inquiry *inquiry)
     done++;
 }
 
-static void greet(uint64_t at, uint64_t peer, bool answers)
+static void greet(uint64_t at, uint64_t peer)
 {
     Peer__Hello hello = PEER__HELLO__INIT;
 
-    hello.answers_inquiries = answers;
     inquiries_on_hello(managers[at].inquiries, peer, &hello);
 }
 
@@ -85,7 +84,7 @@ static void set_up(void)
     for (uint64_t at = 1; at <= MANAGERS; at++)
         for (uint64_t peer = 1; peer <= MANAGERS; peer++)
             if (at != peer)
-                greet(at, peer, true);
+                greet(at, peer);
 }
 
 static void tear_down(void)
@@ -127,15 +126,14 @@ TEST(each_manager_responds)
     ck_assert_str_eq(current_inquiry.parts[2].name, "m3");
 }
 
-TEST(an_old_or_disconnected_manager_is_not_waited_for)
+TEST(a_disconnected_manager_is_not_waited_for)
 {
-    greet(1, 2, false);                                 /* It runs an older version. */
     inquiries_on_hello(managers[1].inquiries, 3, NULL); /* It has disconnected. */
     query_all();
     loop_until(done == 1);
     ck_assert_uint_lt(loop_waited_ms(), INQUIRY_MS / 2);
     ck_assert_ptr_nonnull(answer_of(1));
-    ck_assert_ptr_null(answer_of(2));
+    ck_assert_ptr_nonnull(answer_of(2));
     ck_assert_ptr_null(answer_of(3));
 }
 

@@ -242,7 +242,7 @@ int access_execute_command(struct access *access)
     return r < 0 ? err_up(r) : err_up(access_ecs_cluster(access));
 }
 
-/* Version 0.2.0 checked the cluster, so permission on the cluster is still accepted. */
+/* Permission on the cluster is accepted too (docs/reference/identity.md). */
 int access_attributes(struct access *access)
 {
     const char *cluster = access_arn(access, "ecs", "cluster/%s", cluster_or_default(access));

@@ -120,13 +120,11 @@ static const State__LoadBalancer *find_rival(const struct coverage *coverage,
 
 static void add_node(struct coverage *coverage, const State__Worker *node)
 {
-    const bool serves_udp = attribute_find(node, BALANCER_UDP_ATTRIBUTE) != NULL;
 
     for (size_t i = 0; i < coverage->n_claims; i++) {
         struct claim *claim = &coverage->claims[i];
 
-        if (claim->is_served || (claim->is_udp && !serves_udp) ||
-            !balancer_has_zone(claim->gap.balancer, node->zone))
+        if (claim->is_served || !balancer_has_zone(claim->gap.balancer, node->zone))
             continue;
         claim->gap.rival = find_rival(coverage, claim, node);
         claim->is_served = !claim->gap.rival;
@@ -198,6 +196,6 @@ char *coverage_gap_text(const struct coverage_gap *gap)
         return mem_format("port %d is not served: the load balancer %s has the same address and "
                           "port",
                           spec->port, gap->rival->spec->name);
-    return mem_format("port %d is not served: no node in the load balancer's zones is connected%s",
-                      spec->port, protocol_has_udp(spec->protocol) ? " and supports UDP" : "");
+    return mem_format("port %d is not served: no node in the load balancer's zones is connected",
+                      spec->port);
 }

@@ -57,7 +57,6 @@ void zones_fini(struct zones *zones)
 void node_zones_fini(struct node_zones *zones)
 {
     zones_fini(&zones->any);
-    zones_fini(&zones->udp);
     zones_fini(&zones->ipv6);
 }
 
@@ -78,8 +77,6 @@ static int is_connected(struct txn *txn, uint64_t seq, bool *out)
 static void add_node(struct node_zones *zones, const State__Worker *node)
 {
     zones_add(&zones->any, node->zone);
-    if (attribute_find(node, BALANCER_UDP_ATTRIBUTE))
-        zones_add(&zones->udp, node->zone);
     if (render_attribute(node, BALANCER_IPV6_ATTRIBUTE))
         zones_add(&zones->ipv6, node->zone);
 }
@@ -110,7 +107,6 @@ static bool may_add(const struct zones *zones, const char *zone, struct bytes wo
 static bool may_add_node(const struct node_zones *zones, const char *zone, struct bytes worker)
 {
     return may_add(&zones->any, zone, worker, BALANCER_ATTRIBUTE) ||
-           may_add(&zones->udp, zone, worker, BALANCER_UDP_ATTRIBUTE) ||
            may_add(&zones->ipv6, zone, worker, BALANCER_IPV6_ATTRIBUTE);
 }
 

@@ -22,7 +22,6 @@ void zones_fini(struct zones *zones);
 /* The zones that have a connected load balancer node (server/model/balancing/node_addresses.h). */
 struct node_zones {
     struct zones any;
-    struct zones udp;  /* Zones with a node that serves UDP listeners. */
     struct zones ipv6; /* Zones with a node that has an IPv6 address. */
 };
 

@@ -46,7 +46,7 @@ static int add_repository(struct txn *txn, const Volume__Volume *volume, Volume_
     order->cluster = mem_string(cluster->name);
     order->snapshot = mem_string(job->snapshot);
     order->creates_repository = job->creates_repository;
-    order->wants_snapshot_time = true; /* Workers of 0.4.0 report it only on request. */
+    order->wants_snapshot_time = true;
     order->task_id = mem_string(job->task_id);
     if (job->step != VOLUME__STEP__STEP_COPY)
         return 0;

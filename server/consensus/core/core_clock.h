@@ -28,7 +28,7 @@ struct core_clock {
     int64_t ahead_ms;      /* Of the majority's, once that has lasted; otherwise 0. */
 };
 
-/* Record the time that a peer has reported. An older manager reports 0. */
+/* Record the time that a peer has reported.  */
 void core_note_clock(struct core *core, uint64_t peer, uint64_t wall_ms);
 
 int lead_clock_turn(struct core *core);

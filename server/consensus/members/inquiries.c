@@ -397,7 +397,7 @@ void inquiries_on_hello(struct inquiries *inquiries, uint64_t peer, const Peer__
         if (inquiries->connected[i] != peer)
             inquiries->connected[count++] = inquiries->connected[i];
     inquiries->connected_count = count;
-    if (hello && hello->answers_inquiries && count < CONNECTED_MAX)
+    if (hello && count < CONNECTED_MAX)
         inquiries->connected[inquiries->connected_count++] = peer;
     if (!hello)
         inquiries_on_lost(inquiries, peer);

@@ -41,7 +41,7 @@ static void send_hello(struct peer_link *link)
     hello.oldest_version = PEERS_OLDEST;
     hello.highest_level = config->highest_level;
     hello.release = (char *)levels_known.release;
-    hello.answers_inquiries = true;
+    hello.answers_inquiries = true; /* Only managers of 0.4.0 read it. */
     frame.from = config->self.id;
     frame.body_case = PEER__PEER_FRAME__BODY_HELLO;
     frame.hello = &hello;

@@ -779,7 +779,7 @@ int dispatch_orders(struct dispatch *dispatch, uint64_t worker_seq,
     r = add_tasks(&all, worker_seq, pending);
     if (r == 0)
         r = add_secrets(&all, false);
-    if (r == 0) /* Only these can be deferred, because older workers do not get them. */
+    if (r == 0) /* Only these can be deferred. */
         r = add_secrets(&all, true);
     state__settings__free_unpacked(all.settings, NULL);
     free(all.starting);

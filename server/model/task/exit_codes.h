@@ -4,8 +4,7 @@
  * 0.1.0 had a bug: it stored [1, 2, 3] as [1, 0, 2], with a zero after each code and the list
  * truncated to its original length. So a stored list in which every second code is 0 is read
  * without these zeros; truncated codes are lost. If a user's own list looks like that, it is stored
- * in full with zeros inserted. 0.1.0 workers read those zeros as codes, which is harmless because
- * such a list contains 0 anyway.
+ * in full with zeros inserted.  Workers receive the stored form.
  */
 #pragma once
 

@@ -88,7 +88,7 @@ char *subnet_of_zone(const char *zone);
 bool subnet_is_named_after(const char *subnet, const char *zone);
 bool subnet_is_of_zone(const char *subnet, const char *zone);
 
-/* Return whether `network` lists the zone's subnet by name, the only form that 0.1.0 supported, or
+/* Return whether `network` lists the zone's subnet by name, or
  * has no awsvpc configuration. */
 bool subnets_include(const Ecs__NetworkConfiguration *network, const char *zone);
 

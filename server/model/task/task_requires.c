@@ -100,7 +100,6 @@ static bool needs_port_ranges(const Ecs__RegisterTaskDefinitionRequest *spec)
     return false;
 }
 
-/* Without HEALTH_CHECK_LABEL, an older worker still runs the definition's own check. */
 static bool needs_docker_labels(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
     return definition_has_label(spec, STOP_SIGNAL_LABEL) ||

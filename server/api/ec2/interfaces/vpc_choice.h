@@ -70,8 +70,7 @@ static inline void vpc_choice_fini_scoped(struct vpc_choice *choice)
  * result. */
 char *vpc_choice_error_message(const struct vpc_choice *choice);
 
-/* Workers of version 0.1.0 do not know user-created subnets and groups, and must not get tasks that
- * use them. */
+/* Tasks that use user-created subnets or groups need a worker that can filter their traffic. */
 static inline bool vpc_choice_is_custom(const struct vpc_choice *choice)
 {
     return choice->has_custom_subnet || choice->has_custom_group;

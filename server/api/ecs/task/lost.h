@@ -10,7 +10,7 @@
  * In a lab that imitates AWS, an absent task stays a target until its health checks fail, and is
  * never revived.
  *
- * There is no grace time below level 4. The scheduler's side is scheduler/service/absent.h.
+ * The scheduler's side is scheduler/service/absent.h.
  */
 #pragma once
 

@@ -71,23 +71,21 @@ static bool is_in_any(const State__LoadBalancer *balancer, const struct zones *z
 
 /* Describe the capability that no node in the load balancer's zones has, and the fix. Return NULL
  * if nothing is missing. */
-static const char *missing_capability(const State__LoadBalancer *balancer, bool has_udp,
+static const char *missing_capability(const State__LoadBalancer *balancer,
                                       const struct node_zones *nodes)
 {
     if (!is_in_any(balancer, &nodes->any))
         return "runs HAProxy: start one with --balancer";
-    if (has_udp && !is_in_any(balancer, &nodes->udp))
-        return "serves UDP listeners: upgrade the workers that have --balancer";
     if (balancer_is_dualstack(balancer) && !is_in_any(balancer, &nodes->ipv6))
         return "has an IPv6 address for load balancers, so only IPv4 is served: start one with "
                "--balancer-ipv6";
     return NULL;
 }
 
-char *balancer_advice(const State__LoadBalancer *balancer, bool has_udp, const struct zones *zones,
+char *balancer_advice(const State__LoadBalancer *balancer, const struct zones *zones,
                       const struct node_zones *nodes)
 {
-    const char *missing = missing_capability(balancer, has_udp, nodes);
+    const char *missing = missing_capability(balancer, nodes);
     scope(buffer_fini) struct buffer names = {0};
     size_t count = 0;
 

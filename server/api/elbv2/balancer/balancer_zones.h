@@ -14,5 +14,5 @@ void balancer_zones_append(const State__LoadBalancer *balancer, const struct zon
 
 /* Return a message that explains what the zones need in order to serve the load balancer fully, or
  * NULL if nothing is missing. The caller frees the result. */
-char *balancer_advice(const State__LoadBalancer *balancer, bool has_udp, const struct zones *zones,
+char *balancer_advice(const State__LoadBalancer *balancer, const struct zones *zones,
                       const struct node_zones *nodes);

@@ -61,7 +61,7 @@ static char *rival_reason(const struct coverage_gap *gap)
  * Waiters go on polling one that is `provisioning`, which is right because a node may arrive.
  */
 static Elbv2__LoadBalancerState *state_of(const struct view_state *view_state,
-                                          const State__LoadBalancer *record, bool has_udp)
+                                          const State__LoadBalancer *record)
 {
     Elbv2__LoadBalancerState *state = mem_new(Elbv2__LoadBalancerState);
     struct coverage_gap gap = {0};
@@ -74,14 +74,13 @@ static Elbv2__LoadBalancerState *state_of(const struct view_state *view_state,
                : gap.rival                                            ? "failed"
                                                                       : "provisioning";
     state->code = mem_string(code);
-    state->reason =
-        gap.rival ? rival_reason(&gap)
-                  : balancer_advice(record, has_udp, &view_state->zones, &view_state->balancing);
+    state->reason = gap.rival ? rival_reason(&gap)
+                              : balancer_advice(record, &view_state->zones, &view_state->balancing);
     return state;
 }
 
 static Elbv2__LoadBalancer *balancer_of(const struct view_state *view_state,
-                                        const State__LoadBalancer *record, bool has_udp)
+                                        const State__LoadBalancer *record)
 {
     const Elbv2__CreateLoadBalancerRequest *spec = record->spec;
     Elbv2__LoadBalancer *item = mem_new(Elbv2__LoadBalancer);
@@ -95,7 +94,7 @@ static Elbv2__LoadBalancer *balancer_of(const struct view_state *view_state,
     item->load_balancer_name = mem_string(spec->name);
     item->scheme = mem_string(spec->scheme);
     item->vpc_id = mem_string(balancer_vpc(record));
-    item->state = state_of(view_state, record, has_udp);
+    item->state = state_of(view_state, record);
     item->type = mem_string(spec->type);
     balancer_zones_append(record, &view_state->zones, &item->availability_zones,
                           &item->n_availability_zones);
@@ -117,35 +116,22 @@ int render_create_load_balancer(struct render *render)
         r = view_state_init(&view_state, render);
     if (r != 0)
         return r > 0 ? render_gone(render) : err_up(r);
-    ADD(response, load_balancers, balancer_of(&view_state, record, false));
+    ADD(response, load_balancers, balancer_of(&view_state, record));
     return 0;
 }
 
 /* ---- DescribeLoadBalancers */
 
-static int add_balancer(struct view_state *view_state, const State__LoadBalancer *record)
-{
-    Elbv2__DescribeLoadBalancersResponse *response = view_state->render->response;
-    bool has_udp = false;
-    int r = 0;
-
-    /* Otherwise UDP makes no difference. */
-    if (view_state->balancing.udp.count < view_state->balancing.any.count)
-        r = balancer_has_udp(view_state->render->txn, record, &has_udp);
-    if (r == 0)
-        ADD(response, load_balancers, balancer_of(view_state, record, has_udp));
-    return err_up(r);
-}
-
 static int add_all(struct view_state *view_state)
 {
+    Elbv2__DescribeLoadBalancersResponse *response = view_state->render->response;
     scope(scan_fini) struct scan scan = scan_all(view_state->render->txn, &load_balancer_table);
     const State__LoadBalancer *record;
 
     scan.key = view_state->page.after;
     while (!view_state->page.more && scan_next(&scan, &record))
         if (page_accept(&view_state->page, key_number(record->seq)))
-            scan.error = add_balancer(view_state, record);
+            ADD(response, load_balancers, balancer_of(view_state, record));
     return err_up(scan.error);
 }
 
@@ -155,6 +141,7 @@ static int add_named(struct view_state *view_state)
 {
     struct render *render = view_state->render;
     const Elbv2__DescribeLoadBalancersRequest *request = render->request;
+    Elbv2__DescribeLoadBalancersResponse *response = render->response;
     int r = 0;
 
     for (size_t i = 0; i < request->n_load_balancer_arns + request->n_names && r == 0; i++) {
@@ -172,7 +159,7 @@ static int add_named(struct view_state *view_state)
         }
         if (r != 0)
             return render_up(r);
-        r = add_balancer(view_state, record);
+        ADD(response, load_balancers, balancer_of(view_state, record));
     }
     return r < 0 ? err_up(r) : 0;
 }

@@ -215,7 +215,7 @@ static int override_response(struct s3_steps *s, const char *name)
     return err_up(r);
 }
 
-/* A bucket without settings needs no command, so this also works below their level. */
+/* A bucket without settings needs no command. */
 static int remove_settings(struct s3_steps *s)
 {
     Bucket__Setting all = BUCKET__SETTING__INIT;
