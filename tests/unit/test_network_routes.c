@@ -124,14 +124,13 @@ TEST(a_worker_with_tasks_in_anothers_subnet_moves_when_they_have_ended)
     const struct task_needs first = task(1), second = task(2);
     scope(text_free) char *problem = NULL;
     Supervise__Network *network;
-    uint32_t contested = proposal();
-    Network__Peer *own;
+    Network__Peer *own = grant();
+    uint32_t contested = own->host->subnet;
 
-    reconcile(NULL);
     free_task_network(must_up(&first));
+    own->host->subnet = 0; /* As after a restore. */
     add_peer(at("192.0.2.2", 24), contested);
     add_peer(at("192.0.2.3", 24), contested + WORKER_SUBNET_ADDRESSES);
-    own = add_peer(at(ADDRESS, 24), 0);
     reconcile(own);
     ck_assert_uint_eq(host->subnet, contested);
     assert_output("ip route show proto 202", "");

@@ -128,7 +128,7 @@ static Network__Rule **allow_all_rules(size_t *out_count)
     return rules;
 }
 
-TEST(after_an_upgrade_tasks_call_machines_as_before)
+TEST(an_open_default_group_does_not_change_the_way_to_machines)
 {
     const Network__Peer *own = add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
     Network__Group *group = (Network__Group *)message_new(&network__group__descriptor);
@@ -143,8 +143,8 @@ TEST(after_an_upgrade_tasks_call_machines_as_before)
     add_peer(at("198.51.100.1", 24), THIRD_SUBNET);
     add_peer((struct peer_spec){"198.51.100.2", 24, ALWAYS}, 0x0a410000);
     route_plan_build(map, own, &(struct interface_addresses){0}, &routes);
-    ck_assert_uint_eq(routes.list[0].machine.count, 0);
-    ck_assert_uint_eq(routes.list[1].machine.count, 0);
+    ck_assert_uint_eq(routes.list[0].machine.count, 1);
+    ck_assert_uint_eq(routes.list[1].machine.count, 1);
     ck_assert_uint_eq(routes.list[2].machine.count, 1);
 }
 
