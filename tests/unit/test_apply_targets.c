@@ -466,4 +466,66 @@ TEST(only_like_aws_the_targets_of_a_lost_worker_stay_until_they_fail_or_it_retur
     ck_assert_uint_eq(target_count(), is_like_aws ? 0 : 1);
 }
 
+/* Create a balanced service whose only member runs as task 1. */
+static void create_member(void)
+{
+    Ecs__Tag tag = ECS__TAG__INIT, *tags[] = {&tag};
+    Ecs__LoadBalancer balancer, *balancers[] = {&balancer};
+    Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
+    Command__CreateService create = COMMAND__CREATE_SERVICE__INIT;
+    State__Member member = STATE__MEMBER__INIT;
+    Command__Placement placement = COMMAND__PLACEMENT__INIT, *placements[] = {&placement};
+    Command__PlaceTasks place = COMMAND__PLACE_TASKS__INIT;
+
+    create_fixtures("60", -1, 0);
+    tag.key = "cais:members";
+    tag.value = "on";
+    fill_balancer(&balancer, WEB_ARN);
+    request.service_name = "peer";
+    request.task_definition = "web";
+    request.has_desired_count = true;
+    request.desired_count = 1;
+    request.load_balancers = balancers;
+    request.tags = tags;
+    request.n_load_balancers = request.n_tags = 1;
+    create.request = &request;
+    create.deployment_id = "ecs-svc/1000000000000000002";
+    APPLY(CREATE_SERVICE, create_service, &create);
+    ck_assert_done();
+    placement.member = &member;
+    placement.task_id = id_of(1);
+    placement.worker_seq = worker;
+    place.service_seq = service = w.result->seq;
+    place.deployment_seq = primary_of(service);
+    place.placements = placements;
+    place.n_placements = 1;
+    APPLY(PLACE_TASKS, place_tasks, &place);
+    report_running(worker, 1, 4001, NULL);
+}
+
+TEST(a_member_drains_and_stops_while_its_worker_is_lost)
+{
+    create_member();
+    lose_worker(worker);
+    ck_assert_int_eq(change_of(1)->phase, TASK_PHASE_RUNNING_SILENT);
+    stop_task(id_of(1), "enough");
+    ck_assert_int_eq(change_of(1)->phase, TASK_PHASE_DRAINING_SILENT);
+    world_check_tables();
+    report_target_health(WEB_SEQ, 1, 0, NULL, true);
+    ck_assert_int_eq(change_of(1)->phase, TASK_PHASE_STOPPING_SILENT);
+    world_check_tables();
+}
+
+TEST(a_draining_member_drains_on_when_its_lost_worker_returns)
+{
+    create_member();
+    stop_task(id_of(1), "enough");
+    lose_worker(worker);
+    ck_assert_int_eq(change_of(1)->phase, TASK_PHASE_DRAINING_SILENT);
+    register_worker(1, "default", 1024, 1024, 1);
+    report_running(worker, 1, 4001, NULL);
+    ck_assert_int_eq(change_of(1)->phase, TASK_PHASE_DRAINING);
+    world_check_tables();
+}
+
 SUITE(.set_up = world_open, .tear_down = world_close);
