@@ -94,6 +94,10 @@ BUILT = re.compile(
     r"|tests/unit/(test_\w+|main|idle_clock|mark_once)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|sim/replication|bench|bench/queue|filter|interop|crash|history|next|sanitizer)/\w+\.c"
 )
 MANAGER = re.compile(r"server/(consensus|manager|services/\w+/manager)/")
+# The last one parses the flag.
+AWS_SPEED_READERS = (
+    "server/lab/", "server/model/task/aws_times.h", "server/model/task/cluster_policies.h", "server/manager/manager_options.c",
+)
 # Retired word, as a regular expression -> what to write (docs/dev/style.md).
 RETIRED = {
     "(?:en|de)cipher(?:s|ed|ing)?": "encrypt or decrypt", "mend(?:s|ed|ing)?": "fix", "verbs?": "command", "stor(?:y|ies)": "test or scenario",
@@ -184,6 +188,24 @@ def level_reads(path, text):
     code = without_comments(text) if path.startswith("server/") and not path.startswith(LEVEL_READERS) else ""
     for found in re.finditer(r"\b(settings|status)(->|\.)level\b|\bcore_level_now\(", code):
         yield line_of(code, found.start()), "use apply_is_before() of server/migrations/state/levels.h"
+
+
+def aws_speed_reads(path, text):
+    """Outside the lab, one file interprets the speed. Others declare it, or copy it into a message."""
+    if not path.startswith(("server/", "scheduler/")) or path.startswith(AWS_SPEED_READERS) or "aws_s" not in text:
+        return
+    code = blank(r"\bunsigned \w*aws_speed;|[.>](?:aws_)?speed =\s+[\w.>-]*aws_speed[;,]", without_comments(text))
+    for found in re.finditer(r"aws_speed\b|\baws_scaled_ms\b", code):
+        yield line_of(code, found.start()), "read a named policy of server/model/task/cluster_policies.h"
+
+
+def task_flag_reads(path, text):
+    """Apply writes the flags of a task's status. What they mean together is derived in one place."""
+    if not path.startswith("server/") or path.startswith("server/model/task/task_phase."):
+        return
+    code = without_comments(text)
+    for found in re.finditer(r"\b(?:status|before|after)(?:->|\.)(?:desired_stopped|silent|absent)\b(?! =\s)", code):
+        yield line_of(code, found.start()), "use task_phase() or a predicate of server/model/task/task_phase.h"
 
 
 def header_shape(path, text):
@@ -463,7 +485,7 @@ def too_long(path, text):
         yield count, f"{count} lines: two files, or more (limit {LINES_MAX})"
 
 
-C_RULES = (banned_calls, copied_plumbing, bare_reads, foreign_state, level_reads, header_shape, c_tabs, is_built)
+C_RULES = (banned_calls, copied_plumbing, bare_reads, foreign_state, aws_speed_reads, task_flag_reads, level_reads, header_shape, c_tabs, is_built)
 RULES = (whitespace, shell_truncates, unfinished, too_long, long_prose, versions_in_pages, retired_words, names_in_console_text, vague_test_names)
 
 

@@ -4,6 +4,7 @@
 #include "server/api/render.h"
 #include "server/base/text.h"
 #include "server/model/doctor/findings.h"
+#include "server/model/task/task_phase.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/api/parts.h"
 #include "server/services/rds/api/replicas.h"
@@ -68,7 +69,7 @@ int db_describe_replication(struct txn *txn, const State__Service *service,
 static bool has_lost_worker(const struct db_replicas *replicas)
 {
     db_each_member (number)
-        if (replicas->tasks[number].status && replicas->tasks[number].status->silent)
+        if (replicas->tasks[number].status && task_is_silent(replicas->tasks[number].status))
             return true;
     return false;
 }
