@@ -218,7 +218,7 @@ def test_flags_are_inherited_compared_and_overridden(cluster):
     assert hosts() == ["one"] * 3
 
 
-def test_the_restore_of_a_backup_without_settings_says_so(tmp_path):
+def test_a_restore_reports_that_an_old_backup_has_no_settings(tmp_path):
     assert "has no settings" in harness.Lab.run_cais("restore", released.TOOLS / "0.2.0/k1.backup", tmp_path / "m1").stdout
 
 

@@ -252,12 +252,12 @@ class Lint(unittest.TestCase):
             with self.subTest(command=command, make=make, more=more), schema_tree(PROTO % command + MAKE % make + more) as root:
                 self.assertEqual(list(levels.rows(levels.Schema(root), levels.Released(root))), rows)
 
-    def test_a_release_fixes_the_level_of_its_additions(self):
+    def test_only_additions_since_the_last_release_have_a_row(self):
         with schema_tree(PROTO % "" + MAKE % "\n    uint32 count = 2;") as root:
             schema.release(root)
             (root / "proto/command.proto").write_text((PROTO % "" + MAKE % "\n    uint32 count = 2;").replace("= 0;", "= 0; LONG = 1;"))
             self.assertEqual(list(levels.rows(levels.Schema(root), levels.Released(root))),
-                             [("command.Make", "count", 3), ("command.Make.Way", "LONG", 4)])
+                             [("command.Make.Way", "LONG", 4)])
 
     def test_a_released_field_may_not_change(self):
         text = PROTO % "" + MAKE % ""
