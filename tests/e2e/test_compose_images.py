@@ -109,7 +109,7 @@ class TestLogins:
 
     def test_the_login_is_a_secret_that_changes_in_place(self, lab, project, registry, tmp_path):
         def log_in(config):
-            (tmp_path / ".docker/config.json").write_text(json.dumps(config))
+            (tmp_path / ".docker/config.json").write_text(json.dumps(config), encoding="utf-8-sig")  # As Windows editors save it.
 
         def helper(script):
             (tmp_path / "docker-credential-test").write_text(f'#!/bin/sh\n[ "$1 $(cat)" = "get {registry.address}" ] && {script}\n')
