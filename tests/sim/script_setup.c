@@ -94,6 +94,7 @@ static const struct {
     SETTING("voters", voters, NUMBER, false),
     SETTING("keep-entries", keep_entries, NUMBER, false),
     SETTING("starts-older", starts_older, NUMBER, false),
+    SETTING("old-level", old_level, NUMBER, false),
     SETTING("reserve", reserve_mb, NUMBER, false),
     SETTING("near", net.near_us, US, false),
     SETTING("far", net.far_us, US, false),

@@ -134,7 +134,7 @@ static void report_given(struct sim_manager *manager, struct txn *txn, uint64_t 
 static void report_level(struct sim_manager *manager, uint64_t index,
                          const Command__Command *command)
 {
-    const struct levels newest = manager_levels();
+    const struct levels newest = manager_levels(manager);
     struct fact fact = {.kind = FACT_NEEDED, .level = {.index = index}};
 
     fact.level.level = level_needed(&newest, &command->base, NULL);

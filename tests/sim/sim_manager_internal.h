@@ -88,7 +88,7 @@ void manager_work_due(struct event *event);
 
 /* Return the levels of the newest program. An older program is the same code, limited to its
  * level. */
-struct levels manager_levels(void);
+struct levels manager_levels(const struct sim_manager *manager);
 
 /* Return the level at which the cluster starts. */
 uint32_t first_level(const struct sim_plan *plan);

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "proto/operator.pb-c.h"
@@ -160,26 +161,42 @@ static void accepted(void *context, struct pipe *pipe, enum net_port port)
 
 /* ---- opening */
 
-struct levels manager_levels(void)
+/* Return the current release's rows, and those of the commands that it pretends to have added. */
+static const struct level_row *all_rows(size_t *out_count)
 {
-    static struct level_row rows[] = {
-        {.type = &operator__drain_worker_request__descriptor},
-        {.type = &operator__activate_worker_request__descriptor},
-        {.type = &command__update_container_instances_state__descriptor},
+    static struct level_row *rows;
+    static size_t count;
+    const struct level_row pretended[] = {
+        {&operator__drain_worker_request__descriptor, NULL, levels_known.highest},
+        {&operator__activate_worker_request__descriptor, NULL, levels_known.highest},
+        {&command__update_container_instances_state__descriptor, NULL, levels_known.highest},
     };
-    const size_t count = sizeof rows / sizeof *rows;
 
-    for (size_t i = 0; i < count; i++)
-        rows[i].level = levels_known.highest;
-    return (struct levels){.lowest = levels_known.lowest,
-                           .highest = levels_known.highest,
-                           .rows = rows,
-                           .row_count = count};
+    if (!rows) {
+        count = sizeof pretended / sizeof *pretended;
+        rows = mem_new_array(struct level_row, count + levels_known.row_count);
+        memcpy(rows, pretended, sizeof pretended);
+        for (size_t i = 0; i < levels_known.row_count; i++)
+            rows[count++] = levels_known.rows[i];
+    }
+    *out_count = count;
+    return rows;
+}
+
+struct levels manager_levels(const struct sim_manager *manager)
+{
+    struct levels levels = levels_known;
+
+    levels.previous = MIN(levels.previous, manager->program);
+    levels.rows = all_rows(&levels.row_count);
+    return levels;
 }
 
 uint32_t first_level(const struct sim_plan *plan)
 {
-    return levels_known.highest - plan->starts_older;
+    if (plan->old_level)
+        return plan->old_level;
+    return plan->starts_older ? levels_known.previous : levels_known.highest;
 }
 
 static void open_peers(struct sim_manager *manager)
@@ -242,7 +259,7 @@ static int open_core(struct sim_manager *manager)
         .reservations_ms = plan->has_capacity ? POOL_INTERVAL_MS : 0,
         .voters = plan->voters,
         .worker_flapping_ms = plan->worker_flapping_ms,
-        .levels = manager_levels(),
+        .levels = manager_levels(manager),
         .highest_level = manager->program,
         .seed = rng_next(&manager->rng),
         .fatal = manager->fatal,

@@ -85,6 +85,7 @@ struct sim_plan {
     uint64_t keep_entries;
     /* The initial managers run the previous release, until they are upgraded (sim_manager.h). */
     bool starts_older;
+    unsigned old_level;   /* If not 0, they run the even older release that has this level. */
     size_t journal_bytes; /* 0: every turn that stores something commits. */
     unsigned reserve_mb;  /* Reserved on each manager's disk. */
     bool placed;          /* Use the zones below; otherwise assign zones round-robin. */
