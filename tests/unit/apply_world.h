@@ -151,14 +151,18 @@ static inline void world_reopen_at(uint32_t level)
     world_open_with(settings_at(level));
 }
 
-/* Raise the level to the current one. */
-static inline void world_upgrade(void)
+static inline void world_raise_level(uint32_t level)
 {
     Command__RaiseLevel body = COMMAND__RAISE_LEVEL__INIT;
 
-    body.level = w.settings.level = levels_known.highest;
+    body.level = w.settings.level = level;
     APPLY(RAISE_LEVEL, raise_level, &body);
     ck_assert_done();
+}
+
+static inline void world_upgrade(void)
+{
+    world_raise_level(levels_known.highest);
 }
 
 /* Replace the cluster by a new lab that imitates AWS. */

@@ -484,7 +484,6 @@ TEST(an_unused_acme_certificate_is_renewed_only_on_request)
     order.issuer = STATE__CERTIFICATE_ISSUER__ISSUER_ACME;
     ck_assert(!order_is_idle(&order, false));
     order.issued_count = 1;
-    order.renews_only_if_used = true;
     ck_assert(order_is_idle(&order, false));
     order.is_renewal_requested = true;
     order.failure_count = 4;
@@ -494,18 +493,6 @@ TEST(an_unused_acme_certificate_is_renewed_only_on_request)
     ck_assert(!order_is_idle(&order, true));
     order.issuer = STATE__CERTIFICATE_ISSUER__ISSUER_PRIVATE;
     ck_assert(!order_is_idle(&order, false));
-}
-
-TEST(an_unused_certificate_of_an_earlier_release_is_renewed_until_that_keeps_failing)
-{
-    State__CertificateOrder order = STATE__CERTIFICATE_ORDER__INIT;
-
-    order.issuer = STATE__CERTIFICATE_ISSUER__ISSUER_ACME;
-    order.issued_count = 1;
-    order.failure_count = 4;
-    ck_assert(!order_is_idle(&order, false));
-    order.failure_count = 5;
-    ck_assert(order_is_idle(&order, false));
 }
 
 TEST(a_wait_binds_one_server_and_no_wrong_clock)

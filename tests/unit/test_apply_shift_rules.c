@@ -160,6 +160,7 @@ TEST(each_deployment_swaps_the_groups)
     update(NULL);
     ck_assert_done();
     ck_assert_uint_eq(run_task(), OTHER_SEQ);
+    GO(SCALE_UP, 0);
     ck_assert_weights(PRODUCTION, WEB_ARN, 100, OTHER_ARN, 0);
     ck_assert_uint_eq(services_in(OTHER_SEQ), 1);
     ck_assert_uint_eq(services_in(WEB_SEQ), 1);
@@ -308,9 +309,12 @@ TEST(a_completed_deployment_is_blue_while_it_has_a_task)
 
 TEST(a_first_shift_keeps_the_traffic_that_it_has)
 {
+    uint64_t first;
+
     start_shifting(ALL);
+    first = primary();
     update(NULL);
-    ck_assert_source(1, STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
+    ck_assert_source(first, STATE__SHIFT_STAGE__SHIFT_PRE_SCALE_UP);
     ck_assert_weights(PRODUCTION, WEB_ARN, 0, OTHER_ARN, 100);
     ck_assert_uint_eq(run_task(), WEB_SEQ);
     GO(CLEAN_UP, ALL);

@@ -1,5 +1,5 @@
 /*
- * Tests for managers of two adjacent versions (proto/level/level.h). Three cores
+ * Tests for managers of different versions (proto/level/level.h). Three cores
  * (tests/unit/core_world.h) are upgraded one at a time. The tests pretend that level 2 introduced
  * DeleteCluster and cluster tags.
  */
@@ -23,6 +23,7 @@ static void configure(struct core_config *config)
     static const struct levels known[] = {
         {.highest = 1},
         {.highest = 2, .rows = rows, .row_count = 3},
+        {.previous_release = "0.2.0", .lowest = 1, .previous = 2, .highest = 3},
     };
 
     config->levels = known[versions[config->id - 1] - 1];
@@ -184,11 +185,13 @@ static void call(struct server *server, enum rpc_kind kind, ProtobufCMessage *re
     ck_assert(rpc_ended);
 }
 
-/* Register a worker that reports its version, a field that these tests treat as new in level 2. */
-static Worker__Outcome register_newer(struct server *server, uint64_t session)
+/* Register a worker, and expect it to be accepted or, with `refusal`, to be refused. These tests
+ * treat its version as a field that is new in level 2. */
+static void register_worker(struct server *server, uint64_t session, const char *version,
+                            const char *refusal)
 {
     Worker__RegisterRequest request = WORKER__REGISTER_REQUEST__INIT;
-    Worker__Outcome outcome;
+    Worker__RegisterResponse *response;
 
     request.worker_id = "000000000000000000000000000000a1";
     request.session = session;
@@ -197,11 +200,12 @@ static Worker__Outcome register_newer(struct server *server, uint64_t session)
     request.zone = "a";
     request.address = "127.0.0.1";
     request.cpu = request.memory = 4096;
-    request.version = "9";
+    request.version = (char *)version;
     call(server, RPC_REGISTER, &request.base);
-    outcome = ((Worker__RegisterResponse *)rpc.response)->outcome;
-    protobuf_c_message_free_unpacked(rpc.response, NULL);
-    return outcome;
+    response = (Worker__RegisterResponse *)rpc.response;
+    ck_assert_int_eq(response->outcome, refusal ? WORKER__OUTCOME__REFUSED : WORKER__OUTCOME__OK);
+    ck_assert_msg(!refusal || strstr(response->message, refusal), "%s", response->message);
+    worker__register_response__free_unpacked(response, NULL);
 }
 
 static void check_version(struct server *server, const char *version)
@@ -225,11 +229,11 @@ TEST(a_newer_worker_is_accepted_with_the_fields_that_all_managers_know)
     run(500);
     run_until(has_leader, 3000);
     ck_assert_uint_eq(level_of(leader()), 1);
-    ck_assert_int_eq(register_newer(leader(), 1), WORKER__OUTCOME__OK);
+    register_worker(leader(), 1, "9", NULL);
     check_version(&servers[0], "");
     start_with_version(&servers[2], 2);
     run(500);
-    ck_assert_int_eq(register_newer(leader(), 2), WORKER__OUTCOME__OK);
+    register_worker(leader(), 2, "9", NULL);
     check_version(&servers[0], "9");
 }
 
@@ -331,6 +335,71 @@ TEST(an_older_program_ends_where_the_level_rises, .rows = 2)
     ck_assert_int_eq(r, -ENOPKG);
     ck_assert_uint_eq(level_of(old), 1);
     ck_assert_int_eq(fetched, _i);
+}
+
+/* ---- from two releases back */
+
+/* Stop all managers, and start all but the last with version 3. Return their leader. */
+static struct server *skip_a_release(void)
+{
+    struct core_status status;
+
+    create_cluster(leader(), "old");
+    for (size_t i = 0; i < CORES; i++)
+        stop_and_announce(&servers[i]);
+    for (size_t i = 0; i < CORES - 1; i++)
+        start_with_version(&servers[i], 3);
+    run(3000);
+    core_status(servers[0].core, &status);
+    ck_assert(status.upgrading && !status.ready);
+    ck_assert_uint_ne(status.leader, 0);
+    return &servers[status.leader - 1];
+}
+
+static void assert_unavailable(struct server *server, const char *action, const void *request)
+{
+    ask(server, action, request);
+    ck_assert_int_eq(asked.call.outcome, CALL_NO_LEADER);
+}
+
+TEST(below_the_previous_level_nobody_is_served_until_the_last_manager_is_back)
+{
+    Ecs__CreateClusterRequest request = ECS__CREATE_CLUSTER_REQUEST__INIT;
+    struct server *waiting = skip_a_release();
+
+    request.cluster_name = "new";
+    for (size_t i = 0; i < CORES - 1; i++) {
+        assert_unavailable(&servers[i], "CreateCluster", &request);
+        assert_unavailable(&servers[i], "ListClusters", NULL);
+    }
+    register_worker(waiting, 1, "0.3.0", LEVEL_UPGRADING);
+    ck_assert_uint_eq(level_of(waiting), 1);
+    start_with_version(&servers[CORES - 1], 3);
+    run_until(has_leader, 3000);
+    ck_assert_uint_eq(level_of(leader()), 3);
+    ask_ok(follower(), "CreateCluster", &request);
+    register_worker(leader(), 1, "0.3.0", NULL);
+}
+
+TEST(removing_a_dead_manager_ends_the_wait, .rows = CORES - 1)
+{
+    Operator__RemoveManagerRequest request = OPERATOR__REMOVE_MANAGER_REQUEST__INIT;
+
+    skip_a_release();
+    request.name = members[CORES - 1].name;
+    ask_ok(&servers[_i], "RemoveManager", &request); /* One of them forwards it. */
+    run_until(has_leader, 3000);
+    ck_assert_uint_eq(level_of(leader()), 3);
+}
+
+TEST(a_worker_from_before_the_previous_release_is_refused)
+{
+    register_worker(leader(), 1, "0.1.0", NULL);
+    skip_a_release();
+    start_with_version(&servers[CORES - 1], 3);
+    run_until(has_leader, 3000);
+    register_worker(leader(), 1, "0.1.0", "0.1.0 is too old for the managers, which need 0.2.0");
+    register_worker(leader(), 2, "0.2.0", NULL);
 }
 
 SUITE(.set_up = set_up_old, .tear_down = tear_down);

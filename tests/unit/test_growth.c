@@ -197,7 +197,8 @@ TEST(quotas_hold_from_level_3_on, .in = "world", .rows = ROWS(quotas))
     create_parents();
     resize(quotas[_i].table, quotas[_i].limit);
     ck_assert_full(_i, '1', false);
-    world_upgrade();
+    world_reopen_at(CURRENT_LEVEL, world_open); /* A migration would read those keys. */
+    create_parents();
     resize(quotas[_i].table, quotas[_i].limit);
     ck_assert_full(_i, '2', true);
     resize(quotas[_i].table, quotas[_i].limit - 1);

@@ -335,17 +335,4 @@ TEST(a_wider_scope_replaces_the_call_and_gets_a_response_at_once)
     stop_leading();
 }
 
-TEST(an_agent_that_was_downgraded_with_a_part_gets_the_whole_map)
-{
-    Network__Scope none = NETWORK__SCOPE__INIT;
-    Network__Version version = lead_with_map_of(10000);
-    struct caller caller;
-
-    version.scope = &none;
-    watch(&caller, &version);
-    wait_for(&caller);
-    ck_assert_uint_gt(bytes_sent, 10000);
-    stop_leading();
-}
-
 SUITE(.set_up = world_open, .tear_down = world_close);

@@ -37,6 +37,7 @@ static struct sockaddr_storage addresses[PEERS], sources[PEERS];
 static struct member members[PEERS];
 static struct side sides[PEERS];
 static struct stranger strangers[STRANGERS];
+static uint32_t previous_level, stranger_level;
 
 static void side_received(void *context, Peer__PeerFrame *frame)
 {
@@ -93,6 +94,7 @@ static void side_listen(size_t i)
         .lost = side_lost,
         .on_hello = side_greeted,
         .highest_level = (uint32_t)(10 + i),
+        .previous_level = previous_level,
         .removed_as_of = side_removed_as_of,
         .goodbye = side_goodbye,
         .context = &sides[i],
@@ -181,6 +183,7 @@ static void add_hello(struct buffer *out, uint64_t from, const char *cluster, ui
     hello.cluster = (char *)cluster;
     hello.version = version;
     hello.name = "m2";
+    hello.highest_level = stranger_level;
     frame.from = from;
     frame.body_case = PEER__PEER_FRAME__BODY_HELLO;
     frame.hello = &hello;
@@ -275,6 +278,23 @@ TEST(a_peer_with_an_invalid_hello_is_disconnected)
         loop_until(strangers[i].ended == 1);
         ck_assert_uint_eq(sides[0].count, 0);
     }
+}
+
+TEST(a_peer_must_support_the_level_of_the_previous_release, .rows = 2)
+{
+    scope(buffer_fini) struct buffer bytes = {0};
+    const bool is_too_old = _i;
+
+    side_close(0);
+    previous_level = 9;
+    side_open(0);
+    stranger_level = previous_level - is_too_old;
+    add_hello(&bytes, 2, "ours", PEERS_VERSION);
+    add_ping(&bytes, 2, 7);
+    stranger_dial(&strangers[0], (struct bytes){bytes.base, bytes.len});
+    loop_until(strangers[0].ended > 0 || sides[0].count > 0);
+    ck_assert_uint_eq(sides[0].count, !is_too_old);
+    ck_assert_uint_eq(sides[0].peer_level, is_too_old ? 0 : previous_level);
 }
 
 TEST(a_frame_before_the_greeting_or_in_anothers_name_ends_the_connection)

@@ -93,6 +93,35 @@ TEST(a_cluster_waits_for_the_record_of_a_removed_worker)
     ck_assert_int_eq(table_has(w.txn, &cluster_table, key_number(1)), 0);
 }
 
+/* The migration converts 100 records per command. Every service but the first is deleted. */
+TEST(an_upgrade_starts_the_time_of_each_record_that_level_3_has_deleted)
+{
+    enum { SERVICES = 210 };
+    Command__AdvanceQueues body = COMMAND__ADVANCE_QUEUES__INIT;
+
+    world_close();
+    world_level = 3;
+    set_up();
+    create_service("kept", "web", 0, 1);
+    for (unsigned i = 1; i < SERVICES; i++) {
+        create_service(id_of(i), "web", 0, 1);
+        delete_service(id_of(i), false);
+    }
+    create_cluster("old");
+    delete_cluster("old");
+    pass(2 * PURGE_AFTER_MS);
+    world_upgrade();
+    body.steps = 500;
+    APPLY(ADVANCE_QUEUES, advance_queues, &body);
+    ck_assert_uint_lt(keys_in(TABLE_QUEUE_TIMER), SERVICES / 2);
+    pass(0);
+    ck_assert_uint_eq(keys_in(TABLE_QUEUE_TIMER), SERVICES); /* One is the cluster's. */
+    ck_assert_uint_eq(keys_in(TABLE_SERVICE), SERVICES);
+    pass(PURGE_AFTER_MS);
+    ck_assert_uint_eq(keys_in(TABLE_SERVICE), 1);
+    ck_assert_uint_eq(keys_in(TABLE_CLUSTER), 1);
+}
+
 /* ---- capacity providers and families */
 
 TEST(the_oldest_deleted_provider_makes_space_for_a_new_one)

@@ -228,7 +228,6 @@ TEST(changes_reach_the_task_definition)
     second = print_definition();
     ck_assert_str_ne(first, second);
     assert_has(buffer_text(&printed), "[\"with_class\",\"serve\"]");
-    assert_has(buffer_text(&printed), "agentVersion >= 0.3");
     assert_has(buffer_text(&printed), "library/postgres:17.2");
     assert_has(buffer_text(&printed), "\"memory\":16384");
     assert_has(buffer_text(&printed), "/aws/rds/instance/db/postgresql");

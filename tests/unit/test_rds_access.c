@@ -335,7 +335,27 @@ TEST(the_roles_of_schedules_tasks_and_experiments_need_that_right_too)
 
 /* ---- services that an earlier release has stored */
 
-static void expect_exposed(const char *expected)
+static void open_parts_at_level_3(void)
+{
+    world_level = 3;
+    open_parts();
+}
+
+static void upgrade(void)
+{
+    Command__AdvanceQueues body = COMMAND__ADVANCE_QUEUES__INIT;
+    Command__Command command = COMMAND__COMMAND__INIT;
+
+    world_upgrade();
+    body.steps = 500;
+    command.body_case = COMMAND__COMMAND__BODY_ADVANCE_QUEUES;
+    command.advance_queues = &body;
+    for (int i = 0; i < 5; i++) /* A command may run only one step of a migration. */
+        world_do(&command);
+}
+
+/* Expect doctor to name exactly these services as starting no tasks. */
+static void expect_withheld(const char *expected)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;
@@ -360,7 +380,7 @@ static void serve(const char *cluster, const char *name, const char *definition)
     call_ok_as(&administrator, "ecs:CreateService", request);
 }
 
-TEST(doctor_names_the_services_whose_use_of_a_part_no_role_allows)
+TEST(an_upgrade_withholds_the_services_whose_use_of_a_part_no_role_allows, .rows = 2)
 {
     static const struct {
         const char *name, *definition;
@@ -376,36 +396,38 @@ TEST(doctor_names_the_services_whose_use_of_a_part_no_role_allows)
                    ",'volumes':[{'name':'$part'," SHARED "}]}"},
     };
 
-    open_parts();
-    role_may(NO_RDS);
+    open_parts_at_level_3();
+    role_may(_i ? ALLOW_ALL : NO_RDS);
     for (size_t i = 0; i < ROWS(services); i++) {
         call_ok_as(&administrator, "ecs:RegisterTaskDefinition", services[i].definition);
         serve("default", services[i].name, "mine");
     }
-    expect_exposed("service password;service no-such-role;service files;service volume;");
-    role_may(ALLOW_ALL);
-    call_ok_as(&administrator, "ecs:DeleteService", "{'service':'files'}");
-    /* The earlier deployment still counts. */
-    call_ok_as(&administrator, "ecs:UpdateService",
-               "{'service':'password','task_definition':'web'}");
-    expect_exposed("service password;service no-such-role;");
+    if (_i) {
+        call_ok_as(&administrator, "ecs:DeleteService", "{'service':'files'}");
+        /* The earlier deployment still counts. */
+        call_ok_as(&administrator, "ecs:UpdateService",
+                   "{'service':'password','task_definition':'web'}");
+    }
+    upgrade();
+    expect_withheld(_i ? "service password;service no-such-role;"
+                       : "service password;service no-such-role;service files;service volume;");
     close_access();
 }
 
-TEST(doctor_names_each_service_with_an_engines_definition_but_its_own)
+TEST(an_upgrade_withholds_each_service_with_an_engines_definition_but_its_own)
 {
     scope(text_free) char *expected = NULL;
 
-    open_parts();
+    open_parts_at_level_3();
     call_ok_as(&administrator, "ecs:RegisterTaskDefinition",
                "{'family':'$part'," CONTAINERS ",'volumes':[{'name':'$part'," SHARED "}]}");
     call_ok_as(&administrator, "ecs:UpdateService",
                "{'service':'$part','task_definition':'$part'}");
-    expect_exposed("");
     call_ok_as(&administrator, "ecs:CreateCluster", "{'cluster_name':'other'}");
     serve("default", "copy", "$part");
     serve("other", "$part", "$part");
     expected = mem_format("service copy;service other/%s;", expanded("$part"));
-    expect_exposed(expected);
+    upgrade();
+    expect_withheld(expected);
     close_access();
 }

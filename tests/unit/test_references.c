@@ -46,24 +46,23 @@ static void set_up(void)
     }
     ck_assert_int_eq(table_put_counter(w.txn, COUNTER_CLUSTER, cluster.seq - 1), 0);
     ck_assert_uint_eq(keys_in(TABLE_REFERENCE), 0);
-    world_upgrade();
+    world_raise_level(3);
 }
 
-/* Each deleted cluster has a timer too. */
-static void build(int steps, size_t deleted_count)
+static void build(int steps)
 {
     Command__AdvanceQueues body = COMMAND__ADVANCE_QUEUES__INIT;
 
     body.steps = 500;
     while (steps-- > 0) {
-        ck_assert_uint_eq(keys_in(TABLE_QUEUE_TIMER), 1 + deleted_count);
+        ck_assert_uint_eq(keys_in(TABLE_QUEUE_TIMER), 1);
         APPLY(ADVANCE_QUEUES, advance_queues, &body);
     }
 }
 
 TEST(records_may_change_between_any_two_steps, .rows = 3)
 {
-    build(_i, 0);
+    build(_i);
     delete_cluster("c101");
     delete_cluster("c400");
     delete_cluster("c549");
@@ -71,8 +70,8 @@ TEST(records_may_change_between_any_two_steps, .rows = 3)
     create_service("three", "web", 0, 3);
     ck_assert_uint_eq(count_with(CLUSTER_IS_ACTIVE, 0), CLUSTERS - 2);
     ck_assert_uint_eq(count_with(SERVICE_IS_IN_CLUSTER, 1), 3);
-    build(2 - _i, 3);
-    ck_assert_uint_eq(keys_in(TABLE_QUEUE_TIMER), 3);
+    build(2 - _i);
+    ck_assert_uint_eq(keys_in(TABLE_QUEUE_TIMER), 0);
     ck_assert_uint_eq(count_with(CLUSTER_IS_ACTIVE, 0), CLUSTERS - 2);
     ck_assert_uint_eq(count_with(SERVICE_IS_IN_CLUSTER, 1), 3);
     ck_assert_uint_eq(count_with(SERVICE_IS_IN_CLUSTER, FIRST_SEQ), 0);
@@ -84,7 +83,7 @@ TEST(a_service_without_a_deployment_keeps_its_cluster, .rows = 2)
     Ecs__CreateServiceRequest request = ECS__CREATE_SERVICE_REQUEST__INIT;
     Command__CreateService body = COMMAND__CREATE_SERVICE__INIT;
 
-    build(2 * _i, 0);
+    build(2 * _i);
     controller.has_type = true;
     controller.type = ECS__DEPLOYMENT_CONTROLLER_TYPE__VALUE__EXTERNAL;
     request.cluster = "c101";
@@ -104,7 +103,7 @@ TEST(each_zone_is_listed_once_while_it_has_a_worker, .rows = 2)
     scope(zones_fini) struct zones zones = {0};
     State__Worker worker = STATE__WORKER__INIT;
 
-    build(2 * _i, 0);
+    build(2 * _i);
     worker.status = STATE__WORKER_STATUS__WORKER_ACTIVE;
     for (worker.seq = 1; worker.seq <= ROWS(names); worker.seq++) {
         worker.zone = names[worker.seq - 1];
@@ -124,7 +123,7 @@ TEST(a_search_of_the_complete_index_reads_no_records)
 {
     const struct key first = key_number(1);
 
-    build(2, 0);
+    build(2);
     damage_record(TABLE_CLUSTER, key_bytes(&first));
     damage_record(TABLE_SERVICE, key_bytes(&first));
     ck_assert_uint_eq(count_with(CLUSTER_IS_ACTIVE, 0), CLUSTERS);

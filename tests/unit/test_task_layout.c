@@ -210,7 +210,7 @@ static void change_three_tasks(unsigned id)
     tag(id + 2);
 }
 
-static void run_history(bool upgrades, struct buffer *out)
+static void run_history(uint32_t level, struct buffer *out)
 {
     struct rng rng;
 
@@ -219,10 +219,7 @@ static void run_history(bool upgrades, struct buffer *out)
     while (placed < 1100)
         place_at_random(&rng);
     change_three_tasks(1000);
-    if (upgrades)
-        world_upgrade();
-    else
-        w.index++; /* Tasks record the index of their commands. */
+    world_raise_level(level);
     for (unsigned step = 0; step < 4; step++) {
         size_t flat;
 
@@ -243,8 +240,8 @@ TEST(reads_are_the_same_at_every_step_of_the_migration)
 {
     scope(buffer_fini) struct buffer flat = {0}, migrated = {0};
 
-    run_history(false, &flat);
-    run_history(true, &migrated);
+    run_history(2, &flat);
+    run_history(3, &migrated);
     ck_assert(buffer_equals(&flat, &migrated));
     ck_assert_uint_eq(keys_in(TABLE_TASK_OF_CLUSTER), 0);
     ck_assert_uint_eq(keys_in(TABLE_QUEUE_TIMER), 0);
