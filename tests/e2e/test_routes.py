@@ -12,6 +12,7 @@ import pytest
 import container_images
 import harness
 import machines
+import released
 from harness import wait_until
 from machines import address_of, inside
 
@@ -304,3 +305,29 @@ def test_nothing_is_left_after_the_worker_and_its_last_task(site):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGKILL)
     wait_until("nothing is left", lambda: not all_of_cais(c))
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(bool(machines.missing()), reason=str(machines.missing()))
+def test_with_an_open_default_group_tasks_call_machines_of_the_previous_release_and_back(tmp_path):
+    """Only today's worker then sends such calls through the overlay."""
+    previous = released.program(released.VERSIONS[-1])
+    with machines.Machines(tmp_path) as mixed:
+        new, old = mixed.machine("new"), mixed.machine("old", segment=2)
+        mixed.managers(new, program=previous)
+        ec2 = mixed.client("ec2")
+        (group,) = ec2.describe_security_groups()["SecurityGroups"]
+        ec2.authorize_security_group_ingress(GroupId=group["GroupId"], IpPermissions=[
+            {"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}])
+        new.worker()
+        old.worker(program=previous)
+        container = {"name": "idle", "image": container_images.make_image(tmp_path / "busybox"), "memory": 64, "command": ["sleep", "1000"]}
+        for family, mode, ports in (("own", "awsvpc", []), ("bridged", "bridge", [{"containerPort": 80, "hostPort": 8080}])):
+            mixed.client().register_task_definition(family=family, networkMode=mode, containerDefinitions=[{**container, "portMappings": ports}])
+        on_new, on_old = mixed.start_tasks("new", "old", **AWSVPC)
+        bridged_on_new, bridged_on_old = mixed.start_tasks("new", "old", taskDefinition="bridged")
+        talks(mixed, on_new, on_old)
+        talks(mixed, on_old, on_new)
+        for caller, machine, bridged, source in ((on_new, old, bridged_on_old, address_of(on_new)), (on_old, new, bridged_on_new, old.address)):
+            assert seen_as(mixed, caller, machine, machine.address) == source
+            assert seen_as(mixed, caller, bridged, machine.address, called_port=8080) == source
