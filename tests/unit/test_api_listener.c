@@ -609,7 +609,7 @@ TEST(more_than_128_tag_keys_are_refused)
     for (int i = 0; i < 128; i++)
         buffer_append_format(&keys, "%s'k%d'", i ? "," : "", i);
     balancing_do("RemoveTags", "{'ResourceArns':['%s'],'TagKeys':[%s]}", group, buffer_text(&keys));
-    ck_assert_refuses("RemoveTags", "ValidationError", "128",
+    ck_assert_refuses("RemoveTags", "ValidationException", "128",
                       "{'ResourceArns':['%s'],'TagKeys':[%s,'a']}", group, buffer_text(&keys));
 }
 

@@ -250,26 +250,6 @@ TEST(deleted_clusters_and_services_leave_their_quotas, .in = "world")
     ck_assert_ecs(ECS_TARGET "CreateService", two, "ACTIVE");
 }
 
-/* ---- tags */
-
-TEST(the_keys_that_one_request_removes_are_limited, .rows = 2)
-{
-    Elbv2__RemoveTagsRequest request = ELBV2__REMOVE_TAGS_REQUEST__INIT;
-    char *arn =
-        "arn:aws:elasticloadbalancing:us-east-1:000000000000:targetgroup/a/0123456789abcdef";
-    Command__Problem *problem = NULL;
-    char *keys[129];
-
-    for (int i = 0; i < ROWS(keys); i++)
-        keys[i] = "team";
-    request.resource_arns = &arn;
-    request.n_resource_arns = 1;
-    request.tag_keys = keys;
-    request.n_tag_keys = 128 + (size_t)_i;
-    ck_assert_int_eq(validate_request(&request.base, &problem) != 0, _i);
-    command__problem__free_unpacked(problem, NULL);
-}
-
 /* ---- metrics */
 
 enum { METRICS = 1000 };

@@ -70,7 +70,8 @@ static bool is_placed(Ecs__RegisterTaskDefinitionRequest *spec)
 {
     State__TaskDefinition definition = STATE__TASK_DEFINITION__INIT;
     State__Worker worker = STATE__WORKER__INIT;
-    Ecs__Attribute channel = ECS__ATTRIBUTE__INIT, *of_containers[] = {&channel};
+    Ecs__Attribute channel = ECS__ATTRIBUTE__INIT, volumes = ECS__ATTRIBUTE__INIT;
+    Ecs__Attribute *of_containers[] = {&channel, &volumes};
     scope(query_free) struct query *query = NULL;
     struct query_subject subject = {0};
     struct task_needs needs;
@@ -79,8 +80,9 @@ static bool is_placed(Ecs__RegisterTaskDefinitionRequest *spec)
 
     definition.spec = spec;
     channel.name = CHANNEL_ATTRIBUTE;
+    volumes.name = "cais.volumes";
     worker.put_attributes = of_containers;
-    worker.n_put_attributes = 1;
+    worker.n_put_attributes = ROWS(of_containers);
     worker.attributes = options.attributes;
     worker.n_attributes = options.attribute_count;
     subject.attributes = attributes_with(&worker, &(struct query_attribute){"cais.runtime", "runc"},

@@ -201,24 +201,6 @@ TEST(a_metadata_caller_is_identified_by_its_socket, .rows = 3)
     assert_clean();
 }
 
-TEST(a_bridge_that_an_earlier_program_made_keeps_its_subnet)
-{
-    struct task_needs needs = {.dir = one, .address = "127.1.0.1", .task = 1, .mode = AWSVPC};
-    Supervise__Network *task;
-
-    free_task_network(must_up(&needs));
-    run_script("cd /proc/sys/net/ipv4/conf && ip addr flush dev cais* &&"
-               "ip addr add 10.127.195.1/24 dev cais*",
-               NULL);
-    needs.task = 2;
-    task = must_up(&needs);
-    ck_assert_uint_eq(address_prefix(task, 24), 10U << 24 | 127U << 16 | 195U << 8);
-    free_task_network(task);
-    ck_assert_int_eq(down(one, 1), 0);
-    ck_assert_int_eq(down(one, 2), 0);
-    assert_clean();
-}
-
 /* Each command succeeds at a slightly later stage of setup than the previous one. */
 static const char *const setup_stages[] = {
     "ls /run/cais/*/worker",

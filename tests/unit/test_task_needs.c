@@ -8,8 +8,7 @@ static const struct {
     {"plain processes run anywhere", "", NULL},
     {"what the processor must be", ",'runtimePlatform':{'cpuArchitecture':'ARM64'}",
      "(attribute:ecs.cpu-architecture !exists || attribute:ecs.cpu-architecture == arm64)"},
-    {"volumes take who knows them", ",'volumes':[{'name':'v'}]",
-     "(attribute:cais.volumes exists || attribute:cais.runtime == runc)"},
+    {"volumes take who knows them", ",'volumes':[{'name':'v'}]", "attribute:cais.volumes exists"},
     {"those for reading alone take containers",
      ",'volumes':[{'name':'v'}],'containerDefinitions':[{'name':'a','mountPoints':[{"
      "'sourceVolume':'v','containerPath':'/v','readOnly':true}]}]",
@@ -21,7 +20,7 @@ static const struct {
      "attribute:cais.allow-host-namespaces.pid exists)"},
     {"both", ",'runtimePlatform':{'cpuArchitecture':'X86_64'},'volumes':[{'name':'v'}]",
      "(attribute:ecs.cpu-architecture !exists || attribute:ecs.cpu-architecture == x86_64) && "
-     "(attribute:cais.volumes exists || attribute:cais.runtime == runc)"},
+     "attribute:cais.volumes exists"},
     {"a container may ask for more",
      ",'containerDefinitions':[{'name':'a'},{'name':'b','privileged':true}]",
      "attribute:cais.runtime == runc && attribute:cais.privileged == true"},
