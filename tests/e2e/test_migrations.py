@@ -134,7 +134,7 @@ def test_deleted_services_and_clusters_are_purged_after_30_days(fourth):
 
     def restart_after(days):
         upgrades.stop(fourth, "m1")
-        fourth.clock["CAIS_CLOCK_AHEAD_S"] = str(fourth.ahead_s + days * DAY_S)
+        fourth.ahead_s += days * DAY_S
         fourth.start("m1")
         fourth.leader()
 
@@ -164,15 +164,15 @@ def test_a_service_with_an_unchecked_secret_starts_tasks_only_of_a_new_revision(
     token = fourth.path / "worker.token"
     token.write_text(fourth.run_cais("m1", "token", "create", "worker"))
     token.chmod(0o600)
-    fourth.environment["w19"] = fourth.clock
-    fourth.worker("w19", "--token-file", token, "--cluster", "new")
+    fourth.worker("w19", "--token-file", token, "--cluster", "new", "--attribute", "alive=yes")  # The stored ones are gone.
     call(fourth, "ecs.UpdateService", cluster="new", service="unchecked", desiredCount=1, forceNewDeployment=True)
     call(fourth, "ecs.CreateService", cluster="new", serviceName="checked", taskDefinition="unchecked:1", desiredCount=1)
     harness.wait_until("a service that was created later has its task", lambda: tasks("checked"))
     assert tasks("unchecked") == []
 
     definition = call(fourth, "ecs.DescribeTaskDefinition", taskDefinition="unchecked:1")["taskDefinition"]
-    call(fourth, "ecs.RegisterTaskDefinition", family="unchecked", containerDefinitions=definition["containerDefinitions"])
+    call(fourth, "ecs.RegisterTaskDefinition", family="unchecked", containerDefinitions=definition["containerDefinitions"],
+         placementConstraints=[{"type": "memberOf", "expression": "attribute:alive exists"}])
     call(fourth, "ecs.UpdateService", cluster="new", service="unchecked", taskDefinition="unchecked:2")
     harness.wait_until("it has a task", lambda: tasks("unchecked"))
     harness.wait_until("the doctor no longer names it", lambda: not is_reported())

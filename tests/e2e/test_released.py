@@ -1,4 +1,5 @@
-"""This version reads the data that released versions wrote, and still accepts their command lines."""
+"""This version reads the data that released versions wrote, and still accepts the previous one's command lines."""
+import contextlib
 import json
 import shutil
 
@@ -6,51 +7,77 @@ import pytest
 
 import harness
 import released
+import released_labs
 import upgrades
 
 pytestmark = pytest.mark.gate
 
 
-@pytest.fixture(params=released.RELEASES, ids=lambda path: path.name)
-def release(request):
-    return request.param
+def each_of(sources):
+    return pytest.mark.parametrize("source", sources, ids=released.name_of)
 
 
 @pytest.fixture
-def state(release, tmp_path):
-    made = released.State(tmp_path, release)
-    yield made
-    made.end()
+def state(source, tmp_path):
+    with contextlib.closing(released.State(tmp_path, source)) as made:
+        yield made
 
 
-@pytest.mark.parametrize("opened", (released.State.open_directory, released.State.open_backup))
-def test_stored_state_gives_the_same_responses_as_before(state, opened):
-    opened(state)
+def assert_upgraded_and_as_before(state):
+    harness.wait_until("the level rises", lambda: state.status("m1")["level"] == upgrades.highest_level())
     state.assert_as_before("m1")
 
 
-@pytest.mark.parametrize("release", released.RELEASES[1:], ids=lambda path: path.name)  # 0.1.0 has no encryption.
+@each_of([*released.RELEASES, *released.stored("encrypted")])
+def test_a_directory_gives_the_same_responses_as_before(state):
+    state.open_directory()
+    assert_upgraded_and_as_before(state)
+
+
+@each_of(released.RELEASES)
+def test_a_backup_gives_the_same_responses_as_before(state):
+    state.open_backup()
+    assert_upgraded_and_as_before(state)
+
+
+@each_of(released.RELEASES[1:])  # 0.1.0 has no encryption.
 def test_an_encrypted_backup_gives_the_same_responses_as_before(state):
     state.open_encrypted_backup()
-    state.assert_as_before("m1")
+    assert_upgraded_and_as_before(state)
 
 
-@pytest.mark.parametrize("release", released.RELEASES[1:2], ids=lambda path: path.name)
+@each_of([release / "killed" for release in released.RELEASES])
+def test_the_tail_of_a_killed_manager_is_applied_as_its_release_did(state):
+    state.unpack()
+    assert len(state.tail("m1")) >= released.LONG_TAIL
+    state.open_directory()
+    assert_upgraded_and_as_before(state)
+    assert state.answer("m1", f'ssm.GetParameter {{"Name": "counter-{state.level}"}}')["Parameter"]["Value"] == f"last-{state.level}"
+
+
+@each_of(released.stored("lab"))
+def test_a_lab_resumes_with_its_workers_service_and_data(source, fresh_lab):
+    with released_labs.opened(source, fresh_lab):
+        assert released_labs.contents(fresh_lab) == released.load(source / "expected.json.xz")
+
+
+@each_of([released.PREVIOUS])
 def test_doctor_names_what_the_upgrade_changes_until_the_level_rises(state):
     def changes():
         findings = json.loads(state.run_cais("m1", "doctor", "--json", check=False))["findings"]
-        return {finding["subject"]: finding["text"] for finding in findings if finding["check"] in ("upgrade", "target")}
+        return {finding["subject"] for finding in findings if finding["check"] == "upgrade"}
 
-    state.open_directory("--max-level", state.level, "--backup-keep", "3")
-    before = changes()
-    assert "--backup-keep" in before["manager k1"] and "SslPolicy" in before["listener 8432 of load balancer sql"]
+    state.open_directory("--max-level", state.level)
+    named = changes()
+    assert {"load balancer sql", "DB instance shop", "service new/unchecked"} <= named
+    assert not {"load balancer six", "load balancer inner", "DB instance classed"} & named
     upgrades.stop(state, "m1")
-    state.start("m1", "--backup-keep", "3")
+    state.start("m1")
     harness.wait_until("the level rises", lambda: state.status("m1")["level"] > state.level)
-    assert changes() == {}
+    assert changes() == set()
 
 
-@pytest.mark.parametrize("release", released.RELEASES[-1:], ids=lambda path: path.name)
+@each_of([released.PREVIOUS])
 def test_the_loss_of_the_stores_outside_raft_is_noticed(state):
     state.unpack()
     for store in ("audit", "cost", "logs", "metrics"):
@@ -63,7 +90,7 @@ def test_the_loss_of_the_stores_outside_raft_is_noticed(state):
         assert f"\n{member}" in f"\n{compared.stdout}"
 
 
-@pytest.mark.parametrize("release", [released.TOOLS / "0.3.0"], ids=lambda path: path.name)
+@each_of([released.TOOLS / "0.3.0"])
 def test_work_that_was_left_unfinished_is_finished(state):
     def unfinished():
         rows = map(str.split, harness.Lab.run_cais("storage", "check", state.path / "m1").stdout.splitlines())
@@ -76,8 +103,9 @@ def test_work_that_was_left_unfinished_is_finished(state):
         "CompositeAlarms"][0]["StateValue"] == "ALARM"
 
 
-def test_a_loss_is_noticed(release, state):
-    answers = released.load(release / "expected.json.xz")
+@each_of(released.RELEASES)
+def test_a_loss_is_noticed(source, state):
+    answers = released.load(source / "expected.json.xz")
     lost = next(request for request in answers if request.startswith("ecs.DescribeTaskDefinition "))
     del answers[lost]["taskDefinition"]["containerDefinitions"][0]["image"]
     del answers["ecs.ListClusters {}"]["clusterArns"][0]

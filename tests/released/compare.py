@@ -54,7 +54,11 @@ def rows(text: str) -> list[Row]:
 
 
 def differences(request: str, member: str, was: Any, now: Any) -> Iterator[Difference]:
-    if isinstance(was, dict) and isinstance(now, dict):
+    if isinstance(now, dict) and was == "":  # XML does not show the type of an empty element,
+        yield from differences(request, member, {}, now)
+    elif isinstance(now, list) and isinstance(was, dict):  # or that a single one is in a list.
+        yield from differences(request, member, [was], now)
+    elif isinstance(was, dict) and isinstance(now, dict):
         for name in sorted({*was, *now}):
             yield from differences(request, f"{member}.{name}".lstrip("."), was.get(name, ABSENT), now.get(name, ABSENT))
     elif isinstance(was, list) and isinstance(now, list) and len(was) == len(now):
