@@ -201,7 +201,7 @@ def second_tier(run):
     if not (build(run, "asan", ["gate"]) and build(run, "release", [*E2E_TARGETS, *CRASH_TARGETS, "history_check"])):
         return
     with run.in_background("clang-tidy", [ROOT / "tests/lint/clang-tidy", "--build", run.build / "asan", "--recent", TIDY_COMMITS]):
-        with run.in_background("build the released versions", [ROOT / "tests/released/build", run.build / "released"]):
+        with run.in_background("build the previous release", [ROOT / "tests/released/build", run.build / "released"]):
             beside_terraform(run, early, lambda: serial_checks(run, later))
         e2e(run, "release", later)
 

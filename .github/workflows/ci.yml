@@ -46,7 +46,7 @@ jobs:
 
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # The released versions are built from the history.
+          fetch-depth: 0 # The previous release is built from the history.
           persist-credentials: false
 
       - name: Install Debian's packages

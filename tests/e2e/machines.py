@@ -340,10 +340,10 @@ class Machines:
         leader = self.leader()
         return leader.machine.run(harness.CAIS, *words, "--dir", leader.directory, **how).stdout
 
-    def workers(self, *machines, more=()):
+    def workers(self, *machines, more=(), program=harness.CAIS):
         """Start a worker on each, and wait for all."""
         for machine in machines:
-            machine.worker(*more)
+            machine.worker(*more, program=program)
         for machine in machines:
             self.instance(machine.name)
 

@@ -109,53 +109,31 @@ def test_a_scheduled_backup_of_a_damaged_state(cluster):
 
 # ---- upgrades
 
-def test_a_cluster_at_the_first_level(bare, tmp_path):
-    terminal = bare.terminal
-    bare.bootstrap("m1", "a", "--max-level", 1, "--backup-schedule", "10s", "--notify", "127.0.0.1")
-    bare.leader()
-    terminal.read(lambda: bare.log("m1"))
-    terminal.follow("and use `cais backup FILE` until", FILE=tmp_path / "saved")
-    terminal.run(f"cais backup verify {tmp_path}/saved")
-    terminal.cais("settings list")
-    assert "--max-level" in terminal.follow("%d: see `cais version --check`.", succeeds=None)
-
-    terminal.watch("doctor")
-    wait_until("the doctor names the flag", lambda: "--notify" in terminal.show(terminal.refresh(), terminal.refresh))
-    advised = terminal.screen
-    restarted(bare).start("--notify", "127.0.0.1")
-    wait_until("the flag is a setting", lambda: re.search(r"(?m)^notify .*flags", bare.run_cais("m1", "settings", "list", check=False)))
-    terminal.cais(f"backup {tmp_path}/upgraded", succeeds=True)
-    terminal.show(advised)
-    restored = terminal.follow("--isolated to `cais restore`", more=f"--isolated {tmp_path}/upgraded {tmp_path}/test")
-    assert re.search("not restored.* notify", restored)
-
-
-def test_a_leader_of_an_old_release(bare):
-    bare.programs["m1"] = released.program("0.2.0")
-    bare.bootstrap()
+def test_a_leader_that_does_not_respond(bare):
+    bare.bootstrap("m1", "a", "--voters", 1)
     bare.leader()
     bare.join("m2", "b")
-    bare.wait_roles({"m1": "voter", "m2": "voter"})
+    bare.wait_roles({"m1": "voter", "m2": "standby"})
     terminal = advice.Terminal(bare.path / "m2")
+    bare.children["m1"].send_signal(signal.SIGSTOP)
+    terminal.cais("doctor", succeeds=None)
+    bare.children["m1"].send_signal(signal.SIGCONT)
+    assert "m1" in terminal.follow("seconds: see `cais managers list`.")
+
+
+@pytest.fixture
+def killed(tmp_path):
+    with contextlib.closing(released.State(tmp_path, released.TOOLS / "0.3.0" / "killed")) as made:
+        made.open_directory("--any-key")
+        yield made
+
+
+def test_an_open_role_that_an_old_release_accepted(killed):
+    terminal = advice.Terminal(killed.path / "m1", f"http://{killed.api('m1')}")
     terminal.watch("doctor")
-    assert re.search(r"m1 .*0\.2\.0", terminal.follow("seconds: see `cais managers list`."))
-
-
-def test_an_open_role_that_an_old_release_accepted(bare):
-    terminal, provider = bare.terminal, "arn:aws:iam::000000000000:oidc-provider/gitlab.com"
-
-    def trusts_gitlab(**more):
-        return policy(Action="sts:AssumeRoleWithWebIdentity", Principal={"Federated": provider}, **more)
-
-    bare.programs["m1"] = released.program("0.3.0")
-    bare.bootstrap()
-    bare.leader()
-    wait_until("it has the role", lambda: bare.client("m1", service="iam").create_role(RoleName="ci", AssumeRolePolicyDocument=trusts_gitlab()))
-    del bare.programs["m1"]
-    restarted(bare).start()
-    terminal.watch("doctor")
-    ours = trusts_gitlab(Condition={"StringLike": {"gitlab.com:sub": "project_path:shop/*"}})
-    terminal.follow("condition, with `aws iam update-assume-role-policy`", more=f"--role-name ci --policy-document '{ours}'")
+    ours = policy(Action="sts:AssumeRoleWithWebIdentity", Principal={"Federated": "arn:aws:iam::000000000000:oidc-provider/gitlab.com"},
+                  Condition={"StringLike": {"gitlab.com:sub": "project_path:shop/*"}})
+    terminal.follow("condition, with `aws iam update-assume-role-policy`", more=f"--role-name open-3 --policy-document '{ours}'")
     assert "gitlab.com" not in terminal.refresh()
 
 

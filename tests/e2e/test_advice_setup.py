@@ -271,17 +271,16 @@ def test_an_impaired_worker_is_checked(shop, tmp_path):
 def test_a_worker_with_a_contested_subnet_is_drained(tmp_path):
     with machines.Machines(tmp_path) as site:
         a, b = site.machine("a", number=11), site.machine("b", number=89)  # Under 0.1.0, their addresses map to the same subnet.
-        (manager,) = site.managers(a, program=released.program("0.1.0"))
-        site.workers(a, b)
+        old = released.program("0.1.0")
+        (manager,) = site.managers(a, program=old)
+        site.workers(a, b, program=old)
         site.client().register_task_definition(family="web", networkMode="awsvpc", containerDefinitions=[
             {"name": "web", "image": container_images.make_image(tmp_path / "image"), "memory": 32, "command": ["sleep", "1000"],
              "linuxParameters": {"initProcessEnabled": True}}])
         web = {"taskDefinition": "web", "networkConfiguration": {"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"]}}}
         site.client().create_service(serviceName="web", schedulingStrategy="DAEMON", **web)
         site.running(2, serviceName="web")
-        manager.stop()
-        manager.words[0] = str(harness.CAIS)
-        manager.start()
+        site.upgrade_at_once()
         loser = wait_until("one says so", lambda: next((each.name for each in (a, b) if "network.subnet_contested" in each.agent.log()), None))
         terminal, ecs = terminal_on(a, CAIS_DIR=manager.directory), site.client()
         terminal.show(outcome(ecs, ecs.start_task(containerInstances=[site.instance(loser)], **web)["tasks"][0]["taskArn"]))

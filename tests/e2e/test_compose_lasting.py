@@ -321,7 +321,7 @@ def deploy_with(version, project):
 
 
 def test_a_project_of_the_previous_release_is_not_restarted(lab, project):
-    deploy_with(released.VERSIONS[-1], project)
+    deploy_with(released.PREVIOUS.name, project)
     before = [project.ids(name) for name in ("web", "db", "agent")], compose.inventory(lab)
     assert project.up()["changes"] == project.up("--upgrade")["changes"] == []
     assert ([project.ids(name) for name in ("web", "db", "agent")], compose.inventory(lab)) == before

@@ -59,7 +59,7 @@ def test_a_cached_image_serves_only_the_logins_of_the_tasks_that_run_it(tmp_path
             assert "CannotPullContainerError" in refusal(site, family), family
 
         a.agent.stop()
-        a.agent.words[0] = released.program(released.VERSIONS[-1])
+        a.agent.words[0] = released.program()
         a.agent.start()
         site.start_tasks("a", taskDefinition="owner")
         site.running(3, family="owner")

@@ -11,6 +11,8 @@ import released
 from harness import wait_until
 from machines import address_of
 
+pytestmark = pytest.mark.slow
+
 AWSVPC = {"taskDefinition": "web", "networkConfiguration": {"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"]}}}
 SERVE = "mkdir /tmp/www; echo here >/tmp/www/index.html; exec httpd -f -p 80 -h /tmp/www"
 
@@ -22,8 +24,8 @@ def test_a_contested_subnet_is_given_up_when_its_tasks_have_ended(tmp_path):
     old = released.program("0.1.0")
     with machines.Machines(tmp_path) as site:
         a, b = site.machine("a", number=11), site.machine("b", number=89)  # Their addresses map to the same subnet.
-        (manager,) = site.managers(a, program=old)
-        site.workers(a, b)
+        site.managers(a, program=old)
+        site.workers(a, b, program=old)
         site.client().register_task_definition(family="web", networkMode="awsvpc", containerDefinitions=[
             {"name": "web", "image": container_images.make_image(tmp_path / "busybox"), "memory": 64, "command": ["sh", "-c", SERVE],
              "linuxParameters": {"initProcessEnabled": True}}])
@@ -31,9 +33,7 @@ def test_a_contested_subnet_is_given_up_when_its_tasks_have_ended(tmp_path):
         assert address_of(tasks["a"]) == address_of(tasks["b"])
         assert a.routes("proto", "202") == b.routes("proto", "202") == []
 
-        manager.stop()
-        manager.words[0] = str(harness.CAIS)
-        manager.start()
+        site.upgrade_at_once()
         loser = wait_until("one says so", lambda: next((each for each in (a, b) if "network.subnet_contested" in each.agent.log()), None))
         winner = b if loser is a else a
         for machine in (a, b):

@@ -1,4 +1,4 @@
-"""A site of the last release is upgraded under load as the manual says, downgraded, and upgraded for good. No request fails.
+"""A site of the previous release is upgraded under load as the manual says, downgraded, and upgraded for good. No request fails.
 
 Use pytest -s to see the progress.
 """
@@ -23,7 +23,7 @@ from site_machine import ROLES, SiteMachine
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(site_database.missing() is not None, reason=str(site_database.missing()))]
 
 INJECTS_FAULTS = True
-OLD_VERSION, OLD_LEVEL = "0.3.0", 3
+OLD_VERSION, OLD_LEVEL = released.PREVIOUS.name, json.loads((released.PREVIOUS / "cluster.json").read_text())["level"]
 HOLD = f"max-level = {OLD_LEVEL}\n"
 
 
@@ -34,11 +34,11 @@ def install(machine, program):
 
 
 class Site(site_database.Site):
-    """The shop and a DB instance with backups, both created by the old version."""
+    """The shop's compose project and a replicated DB instance with backups, both created by the old version."""
     having, tasks = site_cluster.Site.having, site_cluster.Site.tasks
 
     def __init__(self, made):
-        self.old = released.program(OLD_VERSION)
+        self.old = released.program()
         super().__init__(made, has_clocks=False)
 
     def follow_guides(self, made):
@@ -49,7 +49,11 @@ class Site(site_database.Site):
 
     def deploy(self):
         site_cluster.Site.deploy(self)
-        super().deploy(MultiAZ=False, BackupRetentionPeriod=1)
+        super().deploy(BackupRetentionPeriod=1)
+        self.wait_until_protected()
+
+    def wait_until_protected(self):
+        wait_for("the database would survive a failure", self.troubles, [])
 
     def managers(self, machine):
         return json.loads(guide.shell(machine, "cais managers list --json", check=False).stdout or '{"managers": []}')
@@ -94,7 +98,7 @@ class Load(site_load.Load):
             self.add(f"new sessions on {machine}", lambda machine=machine: database.write(lambda: connect(machine)), pause_s=0.5)
 
 
-def test_up_and_down_and_up_under_load(tmp_path, monkeypatch):
+def test_up_and_down_and_up_under_load(tmp_path):
     def passed(what):
         load.check()
         site.assert_no_node_crashed()
@@ -120,10 +124,9 @@ def test_up_and_down_and_up_under_load(tmp_path, monkeypatch):
             site.wait_for_nodes()
             site_faults.activate_workers(site)
             site.wait_until_serving()
+            site.wait_until_protected()
         passed(f"a power cut of {machine}")
 
-    for name in (harness.KEEP_LOGS, harness.COMMIT_DELAY):  # The old version refuses them.
-        monkeypatch.delenv(name, raising=False)
     with guide.site(tmp_path, "abc", SiteMachine) as made, Load(site := Site(made)) as load:
         a, b, c = site.machines.values()
         settings = a.file("/etc/cais/manager.conf")
@@ -152,13 +155,18 @@ def test_up_and_down_and_up_under_load(tmp_path, monkeypatch):
         assert site.managers(a)["level"] == OLD_LEVEL
         deploy()
 
-        # Up for good.
+        # Up for good, a whole machine at a time. No task restarts, not even when the level rises or the project is deployed again.
+        site.wait_until_spread()
+        before = set(site.tasks())
         for machine in (a, b, c):
             restart(machine, harness.CAIS, ROLES)
         settings.write_text(settings.read_text().replace(HOLD, ""))
         restart(a, harness.CAIS, ["manager"])
         wait_for("the upgrade is complete", lambda: site.try_cais("version --check").returncode, 0)
         harness.wait_until("the database archives its log", lambda: site.instance().get("LatestRestorableTime"), bound=site_cluster.RECOVERY_S)
+        site.cais(f"compose -p shop -f {site_cluster.COMPOSE_FILE} up")
+        assert set(site.tasks()) == before
+        passed(f"the level has risen, and all {len(before)} tasks have kept running")
         deploy()
 
         # The new version starts the tasks that have the old one's data.

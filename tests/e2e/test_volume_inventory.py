@@ -77,19 +77,7 @@ def test_a_task_fails_instead_of_starting_on_a_volume_that_was_deleted_by_hand(c
     cluster.wait_copies("lost", w11="present")
 
 
-def upgrade_manager(cluster):
-    cluster.stop("m1")
-    cluster.programs["m1"] = harness.CAIS
-    cluster.again("m1")
-    wait_until("the level rises", lambda: cluster.status("m1")["level"] > 2)
-
-
-def upgrade_worker(cluster, name):
-    cluster.kill_worker(name)
-    cluster.programs[name] = harness.CAIS
-    cluster.start_workers(name)
-
-
+@pytest.mark.slow
 def test_the_volumes_of_version_0_2_are_discovered(tmp_path):
     with contextlib.closing(VolumeCluster(tmp_path)) as cluster:
         cluster.programs = dict.fromkeys(("m1", "w11", "w12"), released.program("0.2.0"))
@@ -98,9 +86,13 @@ def test_the_volumes_of_version_0_2_are_discovered(tmp_path):
         task, home = cluster.wait_running("db")
         (other,) = {"w11", "w12"} - {home}
         (tmp_path / other / "volumes/db").mkdir(parents=True)  # 0.2.0 leaves one wherever the task has run.
-        upgrade_worker(cluster, other)
-        upgrade_manager(cluster)
-        upgrade_worker(cluster, home)
+        cluster.stop("m1")
+        cluster.programs = {}
+        for name in (home, other):
+            cluster.kill_worker(name)
+        cluster.again("m1")
+        cluster.leader()
+        cluster.start_workers(home, other)
         cluster.wait_copies("db", w11="present", w12="present")
         copies = cluster.copies("db")
         assert [user["task"] for user in copies[home]["users"]] == [task] and "lastUsedAt" not in copies[other]

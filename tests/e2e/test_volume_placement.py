@@ -7,7 +7,6 @@ import subprocess
 import pytest
 
 import harness
-import released
 from harness import wait_until
 from volume_cluster import VolumeCluster
 
@@ -60,38 +59,6 @@ def test_a_held_task_waits_for_its_worker_and_a_preferring_one_reports_its_empty
 def starts(cluster, volume):
     """Worker -> the ids of the tasks that have written to its directory of the volume."""
     return {path.parts[-4]: path.read_text().split() for path in cluster.path.glob(f"w*/volumes/{volume}/starts")}
-
-
-def tag(cluster, service, **tags):
-    cluster.ecs.tag_resource(resourceArn=cluster.service(service)["serviceArn"], tags=[{"key": f"cais:{key}", "value": value} for key, value in tags.items()])
-
-
-@pytest.mark.slow
-def test_services_of_0_2_0_are_held_while_its_agents_still_run(tmp_path):
-    with contextlib.closing(VolumeCluster(tmp_path)) as cluster:
-        cluster.programs = dict.fromkeys(("m1", "w11", "w12"), released.program("0.2.0"))
-        cluster.begin("w11", "w12")
-        cluster.add_service("db")
-        cluster.add_service("rolling", configuration={"minimumHealthyPercent": 100, "maximumPercent": 200})
-        (db, home), (rolling, rolling_home) = cluster.wait_running("db"), cluster.wait_running("rolling")
-        cluster.stop("m1")
-        del cluster.programs["m1"]
-        cluster.again("m1")
-        cluster.wait_copies("rolling", **{rolling_home: "present"})
-
-        tag(cluster, "rolling", volumes="hold")
-        cluster.ecs.update_service(service="rolling", forceNewDeployment=True)
-        successor, _ = cluster.wait_running("rolling", other_than=rolling)
-        assert starts(cluster, "rolling") == {rolling_home: [rolling, successor]}
-
-        cluster.add_service("peer", members="on")
-        cluster.wait_event("peer", "0.3")  # An older agent would give the member neither its name nor its volume.
-        cluster.kill_worker(home)
-        cluster.wait_event("db", f"waits for worker {home}")
-        del cluster.programs[home]
-        cluster.start_workers(home)
-        assert cluster.wait_running("peer")[1] == home
-        assert cluster.wait_running("db") == (db, home) and starts(cluster, "db") == {home: [db]}
 
 
 def fill_disk(path):

@@ -62,12 +62,11 @@ def look_after(cluster, image, old, arns):
     wait_until("nothing of them is left", lambda: not {task.id for task in tasks} & harness.processes_of_tasks().keys())
 
 
-@pytest.mark.parametrize("version", released.VERSIONS)
-def test_containers_are_handed_on(version, tmp_path):
+def test_containers_are_handed_on(tmp_path):
     missing = harness.no_containers() or container_images.missing()
     if missing:
         pytest.skip(missing)
-    old = released.program(version)
+    old = released.program()
     image = container_images.make_image(tmp_path / "busybox")
 
     def run_test():
