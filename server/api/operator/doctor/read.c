@@ -375,7 +375,7 @@ static void add_simulation(const struct render *render, Operator__Inspection *in
 {
     static const struct finding_kind missing = {
         SEVERITY_UNCHECKED, "zone-loss",
-        "It needs a leader of this version that responds within 5 seconds: see "
+        "It needs a leader that responds within 5 seconds: see "
         "`cais managers list`."};
     const Operator__Inspection *found = NULL;
 
