@@ -8,6 +8,7 @@
 #include "server/api/operator/settings/catalog.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/consensus/core/core.h"
 #include "server/model/arn/arn.h"
@@ -35,14 +36,15 @@ static void set_dns_port(struct argp_state *state, const char *value)
 static void set_max_level(struct argp_state *state, const char *value)
 {
     struct manager_options *out = state->input;
+    uint64_t level;
 
-    out->max_level =
-        settings_number(state, "max-level", value, levels_known.lowest, levels_known.highest);
-    if (out->max_level < levels_known.previous)
+    if (number_parse(value, levels_known.lowest, levels_known.previous - 1, &level))
         argp_error(state,
                    "--max-level must be %u or %u, because this version serves at no lower level: "
-                   "to stay at level %u, install the version that you had",
-                   levels_known.previous, levels_known.highest, out->max_level);
+                   "to stay at level %s, install the version that you had",
+                   levels_known.previous, levels_known.highest, value);
+    out->max_level =
+        settings_number(state, "max-level", value, levels_known.previous, levels_known.highest);
 }
 
 #define FIELD(member) FLAG_FIELD(struct manager_options, member)

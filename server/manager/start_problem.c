@@ -68,8 +68,8 @@ char *start_problem(struct env *env, int r)
         return describe_wrong_format(env, "an older version, before managers could join and leave");
     case -ENOPKG:
         return mem_format("the cluster has risen to a level that this manager does not support: "
-                          "start the newer version of cais again, without a lower --max-level "
-                          "(this version supports levels up to %u)",
+                          "remove its --max-level if it has one, or else start the newer version "
+                          "of cais again (this version supports levels up to %u)",
                           levels_known.highest);
     case -EPERM:
         return mem_string("it is the state of another manager");

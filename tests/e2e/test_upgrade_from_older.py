@@ -42,7 +42,8 @@ def test_its_worker_is_refused_until_it_is_upgraded(tmp_path, old):
     with serving(tmp_path, harness.CAIS) as service:
         service.worker("w11", old)
         refusal = wait_for_line(service.cluster, "w11", "is too old")
-        assert f"version {VERSION}" in refusal and "install their version here and restart the worker" in refusal
+        assert f"version {VERSION}" in refusal and "upgrade it and restart it" in refusal
+        assert "w11" in wait_for_line(service.cluster, "m1", "worker.too_old")
         assert service.ecs.list_container_instances()["containerInstanceArns"] == []
         for name in ("w11", "w12"):
             service.worker(name, harness.CAIS)

@@ -24,6 +24,7 @@ TEST(versions_are_ordered_as_dpkg_does, .rows = ROWS(ascending))
     }
 }
 
+#define OLDER        "'release':'0.1.0','highestLevel':1"
 #define OLD          "'release':'0.2.0','highestLevel':2"
 #define OURS         "'release':'0.3.0','highestLevel':3"
 #define LEADER(of)   "{'name':'m1','role':'voter','leader':true," of "}"
@@ -42,7 +43,10 @@ static const struct {
     {2, LEADER(OURS) VOTER(OLD), "", "upgrade-managers", ": m2."},
     {2, LEADER(OLD) VOTER(OLD ",'silentMs':9000"), "", "restore-managers", " m2."},
     {2, LEADER(OLD) VOTER("'lag':0"), "", "restore-managers", " m2."},
-    {1, LEADER(OLD), "", "upgrade-by-steps", " m1."},
+    {1, LEADER(OLDER), "", "upgrade-by-steps", " m1."},
+    {1, LEADER(OLD) VOTER("'release':'0.2.0','highestLevel':1"), "", "raise-level",
+     "--max-level on m2."},
+    {2, LEADER(OLD), WORKER(OLDER), "upgrade-workers", "first: w1."},
     {3, LEADER(OURS) VOTER("'release':'0.4.0'"), "", "upgrade-program", " m2."},
     {3, LEADER(OURS), WORKER(OLD), "upgrade-workers", ": w1."},
     {3, LEADER(OURS), WORKER("'release':'0.4.0'"), "upgrade-program", " w1."},
@@ -66,7 +70,8 @@ static json_t *parse(char *text)
 
 TEST(the_next_step_is_found, .rows = ROWS(rows))
 {
-    const struct levels program = {.release = "0.3.0", .lowest = 1, .previous = 2, .highest = 3};
+    const struct levels program = {
+        .release = "0.3.0", .previous_release = "0.2.0", .lowest = 1, .previous = 2, .highest = 3};
     json_t *managers =
         parse(mem_format("{'level':%d,'managers':[%s]}", rows[_i].level, rows[_i].managers));
     json_t *workers = parse(mem_format("{'workers':[%s]}", rows[_i].workers));

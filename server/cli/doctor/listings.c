@@ -6,6 +6,7 @@
 #include "server/cli/flapping_text.h"
 #include "server/cli/reply.h"
 #include "server/cli/version/version_report.h"
+#include "server/migrations/state/agent_version.h"
 #include "server/system/clock.h"
 
 enum { SILENT_MS = 5000, DAY_S = 86400, CERTIFICATE_DAYS_MIN = 7 };
@@ -161,6 +162,8 @@ void diagnose_workers(struct diagnosis *diagnosis, const json_t *response)
 {
     static const struct finding_kind ambiguous = {
         SEVERITY_RISK, "worker", "Remove the old one by its id, or give one another --name."};
+    static const struct finding_kind too_old = {SEVERITY_PROBLEM, "worker",
+                                                "Upgrade it (docs/guides/upgrades.md)."};
     json_auto_t *names = json_object();
     const json_t *worker;
 
@@ -177,7 +180,12 @@ void diagnose_workers(struct diagnosis *diagnosis, const json_t *response)
 
         if (reply_has_text(worker, "status", "INACTIVE"))
             continue;
-        if (!json_is_true(json_object_get(worker, "connected"))) {
+        if (version_is_before(text_of(worker, "release"), levels_known.previous_release)) {
+            diagnosis_add(
+                diagnosis, &too_old, "worker", name,
+                "managers of this version refuse its version, %s, and then replace its tasks",
+                text_of(worker, "release"));
+        } else if (!json_is_true(json_object_get(worker, "connected"))) {
             diagnosis_add(diagnosis, &(struct finding_kind){SEVERITY_PROBLEM, "worker", removal},
                           "worker", name, "it is not connected, so its machine was not checked");
             diagnosis_add_silent(diagnosis, "worker", name);

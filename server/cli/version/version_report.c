@@ -8,6 +8,7 @@
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/cli/reply.h"
+#include "server/migrations/state/agent_version.h"
 
 enum {
     /* A manager that the leader has not heard from for this long counts as unreachable. */
@@ -65,10 +66,13 @@ static json_t *member_of(const struct levels *program, const json_t *listed, boo
     bool is_known = version && *version;
     int order = is_known ? version_report_compare(version, program->release) : 0;
     const char *compared = order < 0 ? "older" : order > 0 ? "newer" : "same";
+    json_t *member = json_pack("{s:s?, s:s?, s:s, s:b}", "name", reply_text(listed, "name"),
+                               "version", is_known ? version : NULL, "compared",
+                               is_known ? compared : "unknown", "answers", responds);
 
-    return json_pack("{s:s?, s:s?, s:s, s:b}", "name", reply_text(listed, "name"), "version",
-                     is_known ? version : NULL, "compared", is_known ? compared : "unknown",
-                     "answers", responds);
+    if (version_is_before(version, program->previous_release))
+        json_object_set_new(member, "tooOld", json_true());
+    return member;
 }
 
 /* List the managers in upgrade order: standbys, voters, then the leader. The caller frees the
@@ -146,8 +150,13 @@ static bool is_unreachable(const json_t *member, const json_t *report)
 
 static bool is_too_old(const json_t *member, const json_t *report)
 {
-    return is_older(member, report) &&
-           reply_number(report, "level") < reply_number(report, "lowestLevel");
+    (void)report;
+    return has(member, "tooOld");
+}
+
+static bool holds_low_level(const json_t *member, const json_t *report)
+{
+    return reply_number(member, "highestLevel") < reply_number(report, "lowestLevel");
 }
 
 static bool holds_level(const json_t *member, const json_t *report)
@@ -172,8 +181,12 @@ static const struct step {
     {"restore-managers", "managers", is_unreachable,
      "Do not upgrade while a manager is unreachable. Bring back or remove"},
     {"upgrade-by-steps", "managers", is_too_old,
-     "This version cannot serve at the cluster's level. Go through each release, or stop all "
-     "managers at once (docs/guides/upgrades.md). Too old:"},
+     "Go through each release, or stop all managers at once (docs/guides/upgrades.md). This "
+     "version cannot serve beside"},
+    {"raise-level", "managers", holds_low_level,
+     "This version cannot serve at the cluster's level. First let it rise: remove --max-level on"},
+    {"upgrade-workers", "workers", is_too_old,
+     "Managers of this version refuse these workers, so upgrade them first:"},
     {"upgrade-managers", "managers", is_older,
      "Upgrade the managers one at a time, in this order:"},
     {"upgrade-workers", "workers", is_older, "Upgrade these workers, in any order:"},

@@ -1,6 +1,6 @@
 /*
  * Compares this program's version with those of a cluster's managers and workers, and determines
- * the next step of an upgrade (docs/guides/operating.md). No I/O.
+ * the next step of an upgrade (docs/guides/upgrades.md). No I/O.
  */
 #pragma once
 

@@ -161,6 +161,16 @@ static bool is_for_joining(const struct incoming *incoming)
     return !incoming->peers->config.identity || stream_protocol(incoming->stream) == TLS_JOIN;
 }
 
+/* Rate-limit the log: a refused peer keeps retrying, possibly for months. */
+static void log_refused(struct peers *peers, const char *reason)
+{
+    uint64_t suppressed;
+
+    if (log_quota_admits(&peers->refused, uv_now(peers->loop), &suppressed))
+        log_warning("peer.refused reason=\"%s\" unsaid=%llu", reason,
+                    (unsigned long long)suppressed);
+}
+
 static int handle_hello(struct incoming *incoming, const Peer__PeerFrame *frame)
 {
     const struct peers_config *config = &incoming->peers->config;
@@ -181,10 +191,12 @@ static int handle_hello(struct incoming *incoming, const Peer__PeerFrame *frame)
         return -EACCES;
     }
     if (frame->hello->highest_level < config->previous_level) {
-        log_warning("peer.refused peer=%llu name=\"%.64s\" reason=\"its version %.40s is too old "
-                    "to serve beside this one: upgrade it too, or go back to that version here and "
-                    "upgrade by one release at a time (docs/guides/upgrades.md)\"",
-                    (unsigned long long)frame->from, frame->hello->name, frame->hello->release);
+        scope(text_free) char *reason =
+            mem_format("%.64s supports only level %u: its version %.40s is too old for this "
+                       "manager, or its --max-level is too low (docs/guides/upgrades.md)",
+                       frame->hello->name, frame->hello->highest_level, frame->hello->release);
+
+        log_refused(incoming->peers, reason);
         return -EACCES;
     }
     r = admit(incoming, frame);
@@ -250,16 +262,6 @@ static void incoming_received(void *context, struct bytes bytes)
         log_warning("peer.malformed peer=%llu error=\"%s\"", (unsigned long long)incoming->from,
                     strerror(-r));
     incoming_close(incoming);
-}
-
-/* Rate-limit the log: a refused peer keeps retrying, possibly for months. */
-static void log_refused(struct peers *peers, const char *reason)
-{
-    uint64_t suppressed;
-
-    if (log_quota_admits(&peers->refused, uv_now(peers->loop), &suppressed))
-        log_warning("peer.refused reason=\"%s\" unsaid=%llu", reason,
-                    (unsigned long long)suppressed);
 }
 
 static void incoming_ended(void *context, int reason)

@@ -9,6 +9,7 @@
 #include "server/consensus/core/turn.h"
 #include "server/manager/dispatch/leases.h"
 #include "server/manager/dispatch/sessions.h"
+#include "server/system/log.h"
 
 struct change;
 struct clock_vote;
@@ -78,6 +79,7 @@ struct dispatch {
     struct leases leases;
     struct leader_calls leader_calls;
     struct probe_history history;
+    struct log_quota old_workers; /* Refusals of their registrations. */
 };
 
 /* Borrows its arguments for the lifetime of `dispatch`. */

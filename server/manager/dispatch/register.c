@@ -276,22 +276,26 @@ static int check_registration(struct dispatch *dispatch, const Worker__RegisterR
 
 /* Return NULL if this manager can serve such a worker now, or else a message that the caller frees.
  */
-static char *version_problem(const struct dispatch *dispatch, const char *version)
+static char *version_problem(struct dispatch *dispatch, const Worker__RegisterRequest *request)
 {
     const char *oldest = dispatch->config->levels.previous_release;
+    uint64_t suppressed;
 
-    if (version_is_before(version, oldest))
-        return mem_format(
-            "this worker's version %.40s is too old for the managers, which need %s or later: "
-            "install their version here and restart the worker; its tasks keep running",
-            version, oldest);
-    return dispatch->turn->upgrading ? mem_string(LEVEL_UPGRADING) : NULL;
+    if (!version_is_before(request->version, oldest))
+        return dispatch->turn->upgrading ? mem_string(LEVEL_UPGRADING) : NULL;
+    if (log_quota_admits(&dispatch->old_workers, dispatch->turn->now_ms, &suppressed))
+        log_warning("worker.too_old worker=\"%.64s\" version=\"%.40s\" unsaid=%llu", request->name,
+                    request->version, (unsigned long long)suppressed);
+    return mem_format(
+        "this worker's version %.40s is too old for the managers, which need %s or later: upgrade "
+        "it and restart it; until then it counts as lost, and its tasks are replaced",
+        request->version, oldest);
 }
 
 int dispatch_register(struct dispatch *dispatch, struct rpc *rpc)
 {
     const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
-    char *problem = version_problem(dispatch, request->version);
+    char *problem = version_problem(dispatch, request);
     uint64_t seq = 0;
     int r = problem ? 0 : find_registered(dispatch, rpc, &seq);
 

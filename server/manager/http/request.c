@@ -586,9 +586,7 @@ static enum MHD_Result answer_unavailable(struct http_exchange *exchange)
     return answer_refusal(
         exchange, COMMAND__ERROR_CODE__ERROR_SERVER,
         status.upgrading
-            ? LEVEL_UPGRADING
-            ": " NOTHING_DONE
-            ". Start the others with this version, or remove those that will not return."
+            ? LEVEL_UPGRADING ": " NOTHING_DONE ". If that lasts, see docs/guides/upgrades.md."
             : "No leader is known to this manager, or it has no majority: " NOTHING_DONE
               ". Try again.");
 }

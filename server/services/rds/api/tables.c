@@ -251,7 +251,7 @@ bool db_has_class_defaults(const State__Settings *settings, const Database__Inst
     const Secrets__Tag *tag =
         tag_list_get(tag_list_of((ProtobufCMessage *)instance), DB_CLASS_DEFAULTS_TAG, TAGS_APPEND);
 
-    if (settings_are_before(settings, LEVEL_UNMARKED_RECORDS))
+    if (settings_are_before(settings, LEVEL_UNMARKED_RECORDS)) /* Only beside 0.4.0. */
         return instance->follows_class;
     return !tag || !text_equals(tag->value, "off");
 }
