@@ -275,6 +275,7 @@ static int send_as(const char *arn, const struct queue_sender *sender, const cha
 
     a.memory = arena_allocator(&a.arena);
     r = sqs_send(&a, arn, sender, &(struct queue_sending){.body = body}, NULL);
+    settings_record_free(a.settings);
     changes_fini(&a.changes);
     arena_fini(&a.arena);
     world_check_tables();

@@ -76,7 +76,8 @@ int tag_classless_db_instances(struct apply *a)
         if (!instance->follows_class)
             tag_list_put(tag_list_of(&instance->base), &tag, TAGS_APPEND);
         instance->follows_class = false;
-        scan.error = db_read_digest(a->txn, instance) ?: db_save(a, &db_instances, instance);
+        scan.error =
+            db_read_digest(a->txn, instance) ?: table_put(a->txn, &db_instances.table, instance);
     }
     return err_up(scan.error);
 }
