@@ -1,4 +1,3 @@
-#include "server/lab/network/containers/filters.h"
 #include "server/lab/orders.h"
 
 #include <errno.h>
@@ -16,6 +15,7 @@
 #include "server/lab/control.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
+#include "server/lab/network/containers/filters.h"
 #include "server/lab/spares.h"
 #include "server/lab/status.h"
 #include "server/model/arn/arn.h"

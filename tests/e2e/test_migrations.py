@@ -8,8 +8,6 @@ import harness
 import released
 import upgrades
 
-pytestmark = pytest.mark.gate
-
 DAY_S = 24 * 3600
 MIGRATION_TIMER = "09"  # In a key of queue_timer, after the time.
 CLASS_TAG = {"Key": "cais:class-defaults", "Value": "off"}

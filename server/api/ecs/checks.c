@@ -1,12 +1,12 @@
-#include "proto/codec/message.h"
 #include "server/api/ecs/checks.h"
-#include "server/model/task/task_definition.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/codec/message.h"
 #include "proto/limits/ecs.h"
 #include "server/model/arn/arn.h"
+#include "server/model/task/task_definition.h"
 #include "server/model/task/task_network.h"
 
 void check_cluster(struct check *check, const char *cluster)

@@ -1,4 +1,3 @@
-#include "server/api/ecs/service/cleared_fields.h"
 #include "server/consensus/core/forward.h"
 
 #include <stdlib.h>
@@ -6,6 +5,7 @@
 
 #include "proto/codec/problem.h"
 #include "proto/codec/unpacking.h"
+#include "server/api/ecs/service/cleared_fields.h"
 #include "server/api/impair/inject.h"
 #include "server/api/operation.h"
 #include "server/api/operator/backups.h"

@@ -17,8 +17,8 @@
 /* Worker attribute names. */
 #define BALANCER_ATTRIBUTE      "cais.balancer"
 #define BALANCER_IPV6_ATTRIBUTE "cais.balancer-ipv6"
-#define BALANCER_UDP_ATTRIBUTE  "cais.capability.udp-listeners" /* Only managers of 0.4.0 read it. \
-                                                                 */
+/* Only managers of 0.4.0 read it. */
+#define BALANCER_UDP_ATTRIBUTE  "cais.capability.udp-listeners"
 
 enum { NODE_ADDRESS_CHARS = 15, NODE_IPV6_CHARS = 45, NODE_ADDRESSES_MAX = 1024 };
 

@@ -1,6 +1,6 @@
 /* Clusters, their counts, and capacity providers. */
-#include "server/api/ecs/references.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/ecs/references.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
 #include "server/model/task/provider.h"

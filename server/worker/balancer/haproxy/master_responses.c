@@ -1,11 +1,12 @@
-#include "server/base/number.h"
-#include "server/base/text.h"
 #include "server/worker/balancer/haproxy/master_responses.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "server/base/number.h"
+#include "server/base/text.h"
 
 enum { MAX_FIELD_BYTES = 128 };
 
