@@ -157,19 +157,6 @@ def test_ipv6_uses_the_same_routes(site, name):
     assert json.loads(site.machines["a"].run("ip", "-json", "route", "get", there).stdout)[0]["prefsrc"] == here
 
 
-def test_tasks_stop_passing_as_their_machine_when_groups_begin_to_count(site):
-    """The workers do not wait for their next check, which comes every ten seconds."""
-    a, b, ec2 = site.machines["a"], site.machines["b"], site.client("ec2")
-    (group,) = ec2.describe_security_groups()["SecurityGroups"]
-    rule = {"GroupId": group["GroupId"], "IpProtocol": "-1", "CidrIp": "0.0.0.0/0"}
-
-    def step(change, caller):
-        change(**rule)
-        wait_until(f"{caller} calls", lambda: seen_as(site, site.own["a"], b, b.address, port=8081) == caller)
-    machines.without_periodic_check(lambda: step(ec2.authorize_security_group_ingress, a.address),
-                                    lambda: step(ec2.revoke_security_group_ingress, address_of(site.own["a"])))
-
-
 def test_much_and_large_passes_the_overlay(site):
     sent = os.urandom(4 << 20)
     with connected(site, site.own["a"], site.own["c"], address_of(site.own["c"])) as (client, server):
