@@ -18,7 +18,7 @@ import botocore.handlers
 
 CLIENT_ERRORS = (botocore.exceptions.BotoCoreError, botocore.exceptions.ClientError, OSError, http.client.HTTPException)
 # A leader that is starved, or has lost its majority and does not know it yet, throttles.
-NO_LEADER = re.compile("No leader is known|Leadership was lost|Rate exceeded|no manager (can be reached )?that keeps", re.I)
+NO_LEADER = re.compile("No leader is known|The cluster is upgrading|Leadership was lost|Rate exceeded|no manager (can be reached )?that keeps", re.I)
 DISK_FULL = re.compile(r"The disk of manager \S+ is full")
 FRONT_RESET = re.compile(r"^(\S+) \S+ info front\.reset ", re.M)
 
