@@ -65,6 +65,27 @@ def test_a_cached_image_serves_only_the_logins_of_the_tasks_that_run_it(tmp_path
         site.running(3, family="owner")
 
 
+def test_a_private_image_that_ran_without_a_login_serves_only_that_family(tmp_path):
+    with machines.Machines(tmp_path) as site:
+        site.machine("a")
+        with container_images.Registry(tmp_path / "registry", user="u", password="p", host="192.168.1.1") as registry:
+            image = registry.push(container_images.make_image(tmp_path / "image"), "private:v1")
+            start_old(site, "0.3.0", "--insecure-registry", registry.address)
+            ecs = site.client()
+            site.client("secretsmanager").create_secret(Name="ann", SecretString=json.dumps({"username": "u", "password": "p"}))
+            ecs.register_task_definition(family="owner", networkMode="none", containerDefinitions=[
+                {**SLEEPER, "image": image, "repositoryCredentials": {"credentialsParameter": "ann"}}])
+            (owner,) = site.start_tasks("a", taskDefinition="owner")
+            for family in ("pinned", "stranger"):
+                ecs.register_task_definition(family=family, networkMode="none", containerDefinitions=[
+                    {**SLEEPER, "image": f"{registry.address}/private@{owner['containers'][0]['imageDigest']}"}])
+            site.start_tasks("a", taskDefinition="pinned")
+
+        site.upgrade_at_once()
+        site.start_tasks("a", taskDefinition="pinned")
+        assert "CannotPullContainerError" in refusal(site, "stranger")
+
+
 def test_a_cached_image_of_the_managers_registry_serves_only_the_role_that_runs_it(tmp_path):
     with machines.Machines(tmp_path) as site:
         host = f"{site.machine('a').address}:{machines.API_PORT}"

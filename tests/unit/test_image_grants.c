@@ -104,6 +104,24 @@ TEST(an_image_without_grants_needs_its_source_once)
     image_free(attempt(owner, image->digest));
 }
 
+TEST(admitting_a_task_without_a_login_admits_only_its_family)
+{
+    struct image_request request = {
+        .reference = REGISTRY "/private", .task_id = TASK, .identity = "family web"};
+    scope(image_free) Oci__Image *image = NULL, *again = NULL;
+    scope(text_free) char *problem = NULL;
+
+    install_registry();
+    image = attempt(owner, NULL);
+    request.digest = image->digest;
+    ck_assert_int_eq(image_admit(world, &request, image), 0);
+    ck_assert_int_eq(image_acquire(world, &request, &again, &problem), 0);
+
+    image_free(attempt((struct attempt){"private", NULL, NULL, false}, image->digest));
+    request.identity = "family other";
+    ck_assert_int_eq(image_acquire(world, &request, &again, &problem), IMAGE_REFUSED);
+}
+
 /* "link" leads to the volume, where "out" leads out of it again. */
 static const char *const private_paths[] = {"images", "volumes/l", "tasks/../volumes/l", "link/l",
                                             "link/out"};

@@ -10,10 +10,11 @@
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/network_record.h"
 #include "server/worker/runtime/task_dir.h"
+#include "server/worker/spec/secrets.h"
 
 /* ---- images: before 0.4.0 they had no grants, and tasks had no registry identity */
 
-/* Return what secret_image_login() would name the container's login. The caller frees it. */
+/* Return the registry identity that the container would get today. The caller frees it. */
 static char *identity_of(const Supervise__Spec *spec, const Supervise__Container *container)
 {
     const Ecs__RepositoryCredentials *credentials = container->definition->repository_credentials;
@@ -24,7 +25,9 @@ static char *identity_of(const Supervise__Spec *spec, const Supervise__Container
         return mem_string(container->registry_identity);
     if (credentials && credentials->credentials_parameter)
         return mem_format("secret %s", credentials->credentials_parameter);
-    return mem_format("role %s", role ? role : "");
+    if (*container->registry_username)
+        return mem_format("role %s", role ? role : "");
+    return image_family_identity(spec->definition);
 }
 
 static void grant_image(const char *dir, const Supervise__Spec *spec,

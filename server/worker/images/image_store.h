@@ -61,8 +61,9 @@ struct image_request {
     const char *task_id;
     const char *username; /* From repositoryCredentials; NULL to use the auth file. */
     const char *password;
-    /* Who has that login, as in image_login. A stored image that was pulled with another identity's
-     * login is used only once the source has confirmed that this one may pull it too. */
+    /* Who has that login, as in image_login; without a login, the task's family. A stored image
+     * that was pulled with another identity's login is used only once the source has confirmed that
+     * this one may pull it too. */
     const char *identity;
     /* HOST:PORT of a proxy on this machine, to query over plain HTTP instead of the registry. May
      * be NULL or "". */
@@ -91,7 +92,8 @@ int image_check(const char *dir);
 int image_acquire(const char *dir, const struct image_request *request, Oci__Image **out,
                   char **out_problem);
 
-/* Let the request's login use this stored image from now on, without querying the source. */
+/* Let the request's identity use this stored image from now on, without querying the source. Others
+ * get no grant, because only the source can tell whether the image is public. */
 int image_admit(const char *dir, const struct image_request *request, const Oci__Image *image);
 
 /* Return the member Healthcheck of the configuration of an image that `request` has acquired, or

@@ -236,6 +236,11 @@ char *secret_image_login(const struct secret_sources *sources, const char *image
     return NULL;
 }
 
+char *image_family_identity(const Ecs__RegisterTaskDefinitionRequest *definition)
+{
+    return mem_format("family %s", definition->family ? definition->family : "");
+}
+
 void image_login_fini(struct image_login *login)
 {
     free(login->username);

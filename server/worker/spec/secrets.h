@@ -65,6 +65,9 @@ struct image_login {
     char *identity; /* The secret or role that the login is from. It outlasts the password. */
 };
 
+/* Return the identity of a task that has no login. The caller frees it. */
+char *image_family_identity(const Ecs__RegisterTaskDefinitionRequest *definition);
+
 /* `credentials` is NULL, or the secret of repositoryCredentials. Without
  * it, an image in the managers' registry is pulled through `api`, the local URL of their API, which
  * may be NULL. *out must be zeroed. */

@@ -418,8 +418,7 @@ static char *set_login(const struct spec_source *spec_source, Supervise__Contain
         out->registry_username = login.username;
         out->registry_password = login.password;
     }
-    if (login.identity)
-        out->registry_identity = login.identity;
+    out->registry_identity = login.identity ?: image_family_identity(spec_source->definition);
     if (login.address)
         out->registry_address = login.address;
     return problem;
