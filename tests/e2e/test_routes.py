@@ -265,6 +265,21 @@ def test_a_node_without_containers_reaches_tasks(site):
     gateway = str(subnet_of(site, "node")[1])
     for task in (site.own["a"], site.own["c"]):
         assert seen_as(site, node, task, address_of(task)) == gateway
+
+    elb = site.client("elbv2")
+    (balancer,) = elb.create_load_balancer(Name="web", Subnets=["subnet-us-east-1a", "subnet-us-east-1b"])["LoadBalancers"]
+    elb.create_listener(LoadBalancerArn=balancer["LoadBalancerArn"], Protocol="HTTP", Port=8081, DefaultActions=[
+        {"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "200"}}])
+
+    def saved_state():
+        state = node.run("sh", "-c", "cd /run/cais/* && cat listeners && ls -d $PWD peers.nft running kept-for-*", check=False)
+        return state.returncode == 0 and ":8081" in state.stdout and state.stdout
+
+    before = wait_until("it has saved its listener", saved_state)
+    node.run("sh", "-c", "mv /run/cais/* /run/removed && rm -r /run/removed")
+    wait_until("it has restored its network", lambda: saved_state() == before)
+    elb.delete_load_balancer(LoadBalancerArn=balancer["LoadBalancerArn"])
+
     node.agent.stop()  # Its HAProxy keeps serving.
     assert seen_as(site, node, site.own["a"], address_of(site.own["a"])) == gateway
 
@@ -298,7 +313,7 @@ def test_nothing_is_left_after_the_worker_and_its_last_task(site):
 @pytest.mark.skipif(bool(machines.missing()), reason=str(machines.missing()))
 def test_with_an_open_default_group_tasks_call_machines_of_the_previous_release_and_back(tmp_path):
     """Only today's worker then sends such calls through the overlay."""
-    previous = released.program(released.VERSIONS[-1])
+    previous = released.program()
     with machines.Machines(tmp_path) as mixed:
         new, old = mixed.machine("new"), mixed.machine("old", segment=2)
         mixed.managers(new, program=previous)

@@ -44,9 +44,6 @@ def test_a_contested_subnet_is_given_up_when_its_tasks_have_ended(tmp_path):
         assert "belongs to another worker" in reason
 
         ecs.stop_task(task=tasks[loser.name]["taskArn"])
-        wait_until("it asks for a restart", lambda: "is missing: restart the worker" in loser.agent.log())  # The old task has removed it.
-        loser.agent.stop()
-        loser.agent.start()
         subnet = wait_until("it has moved", lambda: next(
             each.get("subnet") for each in json.loads(site.run_cais("workers", "list", "--json"))["workers"] if each["name"] == loser.name))
         (task,) = site.start_tasks(loser.name, **AWSVPC)

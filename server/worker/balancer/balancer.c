@@ -25,6 +25,7 @@ enum {
     APPLY_MS = 500,
     MIN_CALL_INTERVAL_MS =
         10, /* Minimum interval between calls, however much there is to report. */
+    LISTENERS_CHECK_MS = 1000,
     FIRST_RETRY_MS = 100,
     MAX_RETRY_MS = 10000,
 };
@@ -38,6 +39,7 @@ struct balancer {
     struct buffer last_request; /* The packed request of the last call. */
     char *dir;
     char *listeners; /* The listener list last saved for tasks; NULL if it still has to be saved. */
+    uint64_t listeners_checked_ms;
     bool has_changes;
 };
 
@@ -101,10 +103,22 @@ static void save_listeners(struct balancer *balancer)
         balancer->listeners = mem_string(buffer_text(&list));
 }
 
+/* The saved list is lost if the worker's network is removed and created again. */
+static void check_listeners(struct balancer *balancer, uint64_t now_ms)
+{
+    if (!balancer->listeners || !*balancer->listeners ||
+        now_ms < balancer->listeners_checked_ms + LISTENERS_CHECK_MS)
+        return;
+    balancer->listeners_checked_ms = now_ms;
+    if (network_listeners_are_missing(balancer->dir))
+        free(steal(balancer->listeners));
+}
+
 void balancer_turn(struct balancer *balancer, bool is_registered, bool is_refused)
 {
     uint64_t now_ms = clock_steady_ms(), report_ms = balancer->called_ms + MIN_CALL_INTERVAL_MS;
 
+    check_listeners(balancer, now_ms);
     if (balancer->has_changes || !balancer->listeners)
         save_listeners(balancer);
     addresses_set_refused(balancer->addresses, is_refused);

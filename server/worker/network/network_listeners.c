@@ -19,6 +19,13 @@ int network_listeners_write(const char *dir, const struct buffer *list)
     return err_up(worker_net_write(net, FILE_NAME, (struct bytes){list->base, list->len}));
 }
 
+bool network_listeners_are_missing(const char *dir)
+{
+    scope(worker_net_free) struct worker_net *net = NULL;
+
+    return worker_net_find(dir, &net) == 0 && !worker_net_has_mark(net, FILE_NAME);
+}
+
 void network_listeners_read(struct buffer *out)
 {
     glob_t found = {0};

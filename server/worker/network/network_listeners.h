@@ -8,10 +8,15 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 #include "server/base/bytes.h"
 
 /* Replace the list of the worker in `dir`. Does nothing if the worker has no network. */
 int network_listeners_write(const char *dir, const struct buffer *list);
+
+/* Return whether the worker in `dir` has a network without a list. */
+bool network_listeners_are_missing(const char *dir);
 
 /* Append the lists of all workers on this machine. */
 void network_listeners_read(struct buffer *out);

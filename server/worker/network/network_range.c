@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/base/err.h"
@@ -67,6 +68,13 @@ int range_hold(const struct worker_net *net, int *out_fd)
     *out_fd = fd;
     fd = -1;
     return 0;
+}
+
+bool range_is_removed(int fd)
+{
+    struct stat st;
+
+    return fstat(fd, &st) == 0 && st.st_nlink == 0;
 }
 
 /* A pin is a symlink to the user's path, and counts unless it dangles. */

@@ -17,6 +17,9 @@
  * release the lock. */
 int range_hold(const struct worker_net *net, int *out_fd);
 
+/* Return whether the network that `fd` from range_hold() holds has been removed nevertheless. */
+bool range_is_removed(int fd);
+
 /* range_pin() keeps `net` for `user` as long as `path` exists in the worker's directory.
  * range_unpin() ends that, and returns whether it was pinned. */
 int range_pin(const struct worker_net *net, const char *user, const char *path);

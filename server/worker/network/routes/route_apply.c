@@ -33,7 +33,7 @@ static void remember(struct buffer *saved, const struct buffer *given)
     buffer_append(saved, given->base, given->len);
 }
 
-static void forget(struct route_applier *route_applier)
+void route_applier_forget(struct route_applier *route_applier)
 {
     wipe(&route_applier->table);
     wipe(&route_applier->peers);
@@ -42,7 +42,7 @@ static void forget(struct route_applier *route_applier)
 
 void route_applier_fini(struct route_applier *route_applier)
 {
-    forget(route_applier);
+    route_applier_forget(route_applier);
     explicit_bzero(route_applier->private_key, sizeof route_applier->private_key);
 }
 
@@ -203,7 +203,7 @@ static char *apply_empty_plan(struct route_applier *route_applier, struct worker
 {
     char *problem;
 
-    forget(route_applier);
+    route_applier_forget(route_applier);
     if (!worker_net_has_mark(net, applied_marker))
         return NULL;
     problem = failure(net->path, worker_net_lock(net));

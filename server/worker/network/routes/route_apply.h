@@ -24,6 +24,9 @@ struct route_applier {
 
 void route_applier_fini(struct route_applier *route_applier);
 
+/* Forget the last input, so that the next route_apply() applies everything. */
+void route_applier_forget(struct route_applier *route_applier);
+
 /* Apply `plan`. `net` must not be locked. `port` is the overlay's port, or 0 if there can be no
  * overlay. Return NULL, or the first error message, which the caller frees. */
 char *route_apply(struct route_applier *route_applier, struct worker_net *net,

@@ -18,6 +18,7 @@
 #include "server/worker/network/routes/route_apply.h"
 #include "server/worker/network/routes/route_rules.h"
 #include "server/worker/network/routes/subnet_agreement.h"
+#include "storage/files/file.h"
 
 struct routes {
     char *dir, *zone, *address;
@@ -131,6 +132,35 @@ static void log_missing_routes(struct routes *routes, const struct route_plan *p
     routes->logged_missing = missing;
 }
 
+/* ---- the worker network */
+
+static int hold_subnet(struct routes *routes)
+{
+    scope(worker_net_free) struct worker_net *net = NULL;
+    int fd, r = network_hold(routes->dir, routes->zone, routes->address, &fd);
+
+    if (r < 0)
+        return err_up(r);
+    file_close(routes->range_fd);
+    routes->range_fd = fd;
+    r = worker_net_find(routes->dir, &net);
+    if (r == WORKER_NET_ABSENT)
+        return err_new(-ENOENT);
+    return err_up(r < 0 ? r : agreement_begin(net));
+}
+
+/* Create the network again if another program has removed its directory, as the supervisor of a
+ * task of 0.1.0 does when its task is the last. */
+static int restore_network(struct routes *routes)
+{
+    if (!range_is_removed(routes->range_fd))
+        return 0;
+    log_warning("network.removed");
+    route_applier_forget(&routes->applier);
+    buffer_clear(&routes->last_input);
+    return err_up(hold_subnet(routes));
+}
+
 /* ---- rounds */
 
 static char *failure(const char *what, int r)
@@ -210,18 +240,18 @@ static char *reconcile(void *context, const struct map_round *round)
     scope(netlink_close) struct netlink *netlink = NULL;
     scope(worker_net_free) struct worker_net *net = NULL;
     char *problem;
-    int r;
+    int r = restore_network(routes);
 
+    if (r < 0)
+        return failure("cannot create the worker's network again", r);
     write_relevant(round, &relevant);
     if (!round->is_check && !routes->logged_conflict &&
         buffer_equals(&relevant, &routes->last_input))
         return NULL;
     buffer_clear(&routes->last_input);
     r = worker_net_find(routes->dir, &net);
-    if (r < 0)
-        return failure(WORKER_NETS_PATH, r);
-    if (r == WORKER_NET_ABSENT)
-        return mem_string("the worker's directory in /run/cais is missing: restart the worker");
+    if (r != 0)
+        return failure(WORKER_NETS_PATH, r < 0 ? r : -ENOENT);
     r = netlink_open(NETLINK_ROUTE, &netlink);
     if (r < 0)
         return failure("netlink", r);
@@ -232,26 +262,15 @@ static char *reconcile(void *context, const struct map_round *round)
     return problem;
 }
 
-static bool rules_are_lost(void *context)
+static bool has_drifted(void *context)
 {
     const struct routes *routes = context;
 
-    return routes->applier.table.len > 0 && !route_rules_exist(routes->bridge);
+    return range_is_removed(routes->range_fd) ||
+           (routes->applier.table.len > 0 && !route_rules_exist(routes->bridge));
 }
 
 /* ---- lifecycle */
-
-static int hold_subnet(const struct routes_config *config, int *out_fd)
-{
-    scope(worker_net_free) struct worker_net *net = NULL;
-    int r = network_hold(config->dir, config->zone, config->address, out_fd);
-
-    if (r == 0)
-        r = worker_net_find(config->dir, &net);
-    if (r == WORKER_NET_ABSENT)
-        return err_new(-ENOENT);
-    return err_up(r < 0 ? r : agreement_begin(net));
-}
 
 /* A load balancer node in a lab has no other hosts to reach. */
 static bool is_wanted(const struct routes_config *config)
@@ -287,7 +306,7 @@ struct routes *routes_open(const struct routes_config *config)
         memcpy(routes->applier.private_key, config->private_key, OVERLAY_KEY_BYTES);
         overlay_public_key(config->private_key, routes->public_key);
     }
-    r = hold_subnet(config, &routes->range_fd);
+    r = hold_subnet(routes);
     if (r == 0)
         return routes;
     log_warning("network.range_failed error=\"%s\"", err_trace());
@@ -318,7 +337,7 @@ static void close_reconciler(void *context)
 
 struct map_reconciler routes_reconciler(struct routes *routes)
 {
-    return routes ? (struct map_reconciler){"routes", reconcile, close_reconciler, routes,
-                                            rules_are_lost}
-                  : (struct map_reconciler){0};
+    return routes
+               ? (struct map_reconciler){"routes", reconcile, close_reconciler, routes, has_drifted}
+               : (struct map_reconciler){0};
 }
