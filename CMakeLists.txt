@@ -112,7 +112,7 @@ function(layer name folders)
 endfunction()
 
 layer(proto "server/base;proto" schema PkgConfig::JANSSON PkgConfig::PCRE2 yaml Threads::Threads)
-layer(model "server/model;server/cron;server/sigv4;server/linearizability" proto PkgConfig::CRYPTO)
+layer(model "server/model;server/migrations/model;server/cron;server/sigv4;server/linearizability" proto PkgConfig::CRYPTO)
 layer(scheduler scheduler model)
 layer(files storage/files proto)
 layer(env storage/env files proto PkgConfig::LMDB PkgConfig::CRYPTO)

@@ -42,9 +42,9 @@ function(needs_of file out)
                 list(APPEND needs ${CMAKE_MATCH_1}) # The half: api or manager.
             elseif(line MATCHES "\"server/migrations/state/")
                 list(APPEND needs api)
-            elseif(line MATCHES "\"server/migrations/([a-z]+)/")
+            elseif(line MATCHES "\"server/migrations/(worker|lab)/")
                 list(APPEND needs ${CMAKE_MATCH_1})
-            elseif(line MATCHES "\"server/(base|model|cron|sigv4|linearizability)/")
+            elseif(line MATCHES "\"server/(base|model|migrations/model|cron|sigv4|linearizability)/")
                 continue() # Every program has these.
             elseif(line MATCHES "\"server/([a-z_]+)/")
                 list(APPEND needs ${CMAKE_MATCH_1})

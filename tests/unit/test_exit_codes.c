@@ -4,7 +4,7 @@
 
 #include "proto/codec/message.h"
 #include "server/base/mem.h"
-#include "server/model/task/exit_codes.h"
+#include "server/migrations/model/exit_codes.h"
 #include "tests/unit/cases.h"
 
 enum { MAX_CODES = 8, END = -1 };

@@ -28,8 +28,8 @@
 #include "server/manager/http/fanout.h"
 #include "server/manager/http/protocol.h"
 #include "server/manager/http/unzip.h"
+#include "server/migrations/model/exit_codes.h"
 #include "server/model/task/empty_lists.h"
-#include "server/model/task/exit_codes.h"
 #include "server/system/log.h"
 #include "server/system/random_bytes.h"
 

@@ -5,10 +5,10 @@
 #include <sys/param.h>
 
 #include "server/base/mem.h"
+#include "server/migrations/model/exit_codes.h"
 #include "server/model/logs/firelens.h"
 #include "server/model/logs/log_events.h"
 #include "server/model/logs/log_options.h"
-#include "server/model/task/exit_codes.h"
 #include "server/model/task/health_command.h"
 #include "server/model/task/task_definition.h"
 

@@ -10,10 +10,10 @@
 #include "server/api/render.h"
 #include "server/base/endian.h"
 #include "server/base/err.h"
+#include "server/migrations/model/exit_codes.h"
 #include "server/model/arn/arn.h"
 #include "server/model/efs/efs_volume.h"
 #include "server/model/task/empty_lists.h"
-#include "server/model/task/exit_codes.h"
 #include "server/model/task/fargate.h"
 #include "server/model/task/task_requires.h"
 

@@ -1,4 +1,4 @@
-#include "server/model/task/exit_codes.h"
+#include "server/migrations/model/exit_codes.h"
 
 #include <stdbool.h>
 
