@@ -123,6 +123,8 @@ def test_a_task_of_the_first_release_is_filtered(tmp_path):
         wait_until("it serves", lambda: site.fetch(client, address_of(server)) == "here")
         ec2 = site.client("ec2")
         (group,) = ec2.describe_security_groups()["SecurityGroups"]
+        interfaces = ec2.describe_network_interfaces()["NetworkInterfaces"]
+        assert [(each["VpcId"], each["Groups"][0]["GroupId"]) for each in interfaces] == [(group["VpcId"], group["GroupId"])] * 2
         ec2.revoke_security_group_ingress(GroupId=group["GroupId"], IpPermissions=group["IpPermissions"])
         wait_until("its packets are dropped", lambda: site.fetch(client, address_of(server)) is None)
         assert {task["taskArn"] for task in site.running(2)} == {server["taskArn"], client["taskArn"]}

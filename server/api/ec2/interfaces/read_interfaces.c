@@ -12,6 +12,7 @@
 #include "server/api/ec2/describe/describe.h"
 #include "server/api/ec2/describe/views.h"
 #include "server/api/kit/paging.h"
+#include "server/migrations/model/first_attachment.h"
 #include "server/model/task/task_network.h"
 
 enum {
@@ -107,21 +108,14 @@ static void show_group(struct inventory *inventory, char *id, Ec2__NetworkInterf
     APPEND(inventory, view, group_set, group);
 }
 
-/* A task that was placed before level 2 has no attachment; it is in the default subnet and
- * group. */
 static void show_location(struct inventory *inventory, const Network__Attachment *attachment,
                           char *zone, Ec2__NetworkInterface *view)
 {
-    scope(text_free) char *default_subnet_id = attachment ? NULL : subnet_id_of_zone(zone);
-
     view->availability_zone = zone;
-    view->vpc_id = attachment ? attachment->vpc_id : UNCONST(VPC_ID);
-    view->subnet_id =
-        attachment ? attachment->subnet_id : inventory_text(inventory, "%s", default_subnet_id);
-    for (size_t i = 0; attachment && i < attachment->n_group_ids; i++)
+    view->vpc_id = attachment->vpc_id;
+    view->subnet_id = attachment->subnet_id;
+    for (size_t i = 0; i < attachment->n_group_ids; i++)
         show_group(inventory, attachment->group_ids[i], view);
-    if (!attachment)
-        show_group(inventory, UNCONST(DEFAULT_GROUP_ID), view);
 }
 
 /* The view borrows strings from the records. */
@@ -180,6 +174,8 @@ static int add_interface(struct interfaces *list, uint64_t seq)
         r = table_worker(txn, task->worker_seq, &worker);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (!task->attachment)
+        task->attachment = first_attachment_new(worker->zone);
     view = interface_view(&list->inventory, task, status, worker);
     if (listing_passes(&row, request->n_filter, request->filter, &view->base))
         ADD(response, network_interface_set, (Ec2__NetworkInterface *)message_copy(&view->base));

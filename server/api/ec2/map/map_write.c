@@ -12,7 +12,7 @@
 #include "server/base/mem.h"
 #include "server/model/network/map_scope.h"
 #include "server/model/network/worker_groups.h"
-#include "server/model/task/task_network.h"
+#include "server/migrations/model/first_attachment.h"
 
 enum { BATCH_MEMBERS = 128 };
 
@@ -142,14 +142,10 @@ static int remove_member(struct apply *a, uint64_t seq, const Network__Member *m
     return err_up(table_del_at(a->txn, &map_member_table, key_number(seq)));
 }
 
-/* A task that was placed before level 2 has no attachment; it is in the default subnet and
- * group. */
 int map_add_member(struct apply *a, const State__Task *task, uint32_t address)
 {
-    Network__Attachment defaults = NETWORK__ATTACHMENT__INIT;
     Network__Member member = NETWORK__MEMBER__INIT;
-    scope(text_free) char *subnet_id = NULL;
-    char *group_ids[] = {(char *)DEFAULT_GROUP_ID};
+    scope(message_free) ProtobufCMessage *owned = NULL;
     const State__Worker *worker;
 
     member.address = address;
@@ -159,11 +155,8 @@ int map_add_member(struct apply *a, const State__Task *task, uint32_t address)
 
         if (r != 0)
             return r < 0 ? err_up(r) : err_new(-EUCLEAN);
-        defaults.vpc_id = (char *)VPC_ID;
-        defaults.subnet_id = subnet_id = subnet_id_of_zone(worker->zone);
-        defaults.group_ids = group_ids;
-        defaults.n_group_ids = 1;
-        member.attachment = &defaults;
+        member.attachment = first_attachment_new(worker->zone);
+        owned = &member.attachment->base;
     }
     if (!apply_is_before(a, LEVEL_MAP_PARTS))
         return err_up(add_to_batch(a, task, &member));
