@@ -90,7 +90,7 @@ COPIES = (
 # A C file outside these is built by no target.
 BUILT = re.compile(
     r"(proto|scheduler|storage|server/(base|model|cron|sigv4|linearizability|system|encryption|net|machine_checks|policy|api|consensus|manager|worker|lab|setup|cli"
-    r"|services/\w+/(api|manager)|migrations/(state|worker|lab)))/(\w+/)*\w+\.c|server/main\.c"
+    r"|services/\w+/(api|manager)|migrations/(model|state|worker|lab)))/(\w+/)*\w+\.c|server/main\.c"
     r"|tests/unit/(test_\w+|main|idle_clock|mark_once)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|sim/replication|bench|bench/queue|filter|interop|crash|history|next|sanitizer)/\w+\.c"
 )
 MANAGER = re.compile(r"server/(consensus|manager|services/\w+/manager)/")

@@ -10,9 +10,9 @@
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/record_cache.h"
 #include "server/base/mem.h"
+#include "server/migrations/model/first_attachment.h"
 #include "server/model/network/map_scope.h"
 #include "server/model/network/worker_groups.h"
-#include "server/migrations/model/first_attachment.h"
 
 enum { BATCH_MEMBERS = 128 };
 
