@@ -43,6 +43,7 @@ static char *join_cgroups(const struct victim *victim)
         if (r < 0)
             return mem_format("its control group cannot be joined: %s", strerror(-r));
     }
+    cgroup_prefer_for_oom_kill();
     snprintf(name, sizeof name, STRESS_NAME, (int)victim_pid(victim, 0));
     prctl(PR_SET_NAME, name);
     return NULL;

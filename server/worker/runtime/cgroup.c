@@ -353,6 +353,13 @@ bool cgroup_counts_swap(const char *dir)
     return version_1 || version_2;
 }
 
+/* The kernel adds that many thousandths of the machine's memory to the process's own. Raising the
+ * value needs no privilege. It fails only where the value is fixed at a higher one. */
+void cgroup_prefer_for_oom_kill(void)
+{
+    (void)file_write_setting("/proc/self/oom_score_adj", "500");
+}
+
 uint64_t cgroup_oom_kills(const char *dir)
 {
     return read_number(dir, "memory.events", "oom_kill") +

@@ -70,6 +70,10 @@ int cgroup_join(const char *dir);
 pid_t cgroup_fork(const char *dir);
 pid_t cgroup_fork_into(int dir_fd);
 
+/* Make the calling process and its children, which belong to a task, the kernel's first choice when
+ * the machine runs out of memory. */
+void cgroup_prefer_for_oom_kill(void);
+
 /* Return how many of the group's processes the kernel has OOM-killed, or 0 if unknown. */
 uint64_t cgroup_oom_kills(const char *dir);
 

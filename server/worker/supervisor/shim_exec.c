@@ -190,6 +190,7 @@ static const char *prepare(const struct start *start)
     const char *failed =
         (is_session_leader ? setsid() : setpgid(0, 0)) < 0 ? "process group" : set_signals();
 
+    cgroup_prefer_for_oom_kill();
     if (!failed)
         failed = set_files(start);
     if (!failed && is_session_leader && ioctl(STDIN_FILENO, TIOCSCTTY, 0) < 0)
@@ -445,6 +446,7 @@ char *shim_exec_in_place(const Supervise__Spec *spec, const Supervise__Container
 {
     const char *failed = set_signals();
 
+    cgroup_prefer_for_oom_kill();
     shim_chown_streams(container);
     if (!failed && *spec->runtime)
         return format_exec_error(
