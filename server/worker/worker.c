@@ -30,6 +30,7 @@
 #include "server/worker/network/routes/routes.h"
 #include "server/worker/network/silence/reset_reconciler.h"
 #include "server/worker/network/virtual/virtual_reconciler.h"
+#include "server/worker/oci/host_dns.h"
 #include "server/worker/oci/oci_choice.h"
 #include "server/worker/remote/remote.h"
 #include "server/worker/runtime/private_files.h"
@@ -464,6 +465,7 @@ static void open_map(struct worker *worker, uv_loop_t *loop, const struct worker
                 worker->names ? name_agent_reconciler(worker->dir) : (struct map_reconciler){0},
                 worker->names ? virtual_reconciler(worker->dir) : (struct map_reconciler){0},
                 reset_reconciler(worker->dir),
+                config->oci ? host_dns_reconciler(worker->dir) : (struct map_reconciler){0},
             },
     };
 

@@ -8,9 +8,11 @@
 
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/system/log.h"
 #include "server/worker/network/network_listeners.h"
 #include "server/worker/network/network_record.h"
 #include "server/worker/network/nft.h"
+#include "server/worker/network/public/sysctl.h"
 
 struct reconciler {
     char *dir;
@@ -20,12 +22,21 @@ struct reconciler {
     struct buffer listeners;
 };
 
+/* The bridge has IPv6 only while a task needs it. */
+static bool is_forwarding_off(const char *bridge)
+{
+    return sysctl_is("ipv4/conf", "all", "forwarding", 0) ||
+           (sysctl_is("ipv6/conf", "all", "forwarding", 0) &&
+            sysctl_is("ipv6/conf", bridge, "disable_ipv6", 0));
+}
+
 /* Without a bridge there is no table, and the next task creates it correctly. */
 static bool is_outdated(const struct reconciler *reconciler, const struct buffer *listeners)
 {
     return *reconciler->bridge && if_nametoindex(reconciler->bridge) != 0 &&
            (!reconciler->knows_listeners || !buffer_equals(listeners, &reconciler->listeners) ||
-            !nft_has_table(NFPROTO_IPV4, reconciler->bridge));
+            !nft_has_table(NFPROTO_IPV4, reconciler->bridge) ||
+            is_forwarding_off(reconciler->bridge));
 }
 
 /* The last task removes the bridge under the lock, and no table may be created after that. */
@@ -35,7 +46,14 @@ static int apply(struct worker_net *net, char **out_problem)
 
     if (r < 0)
         return r == -ENOENT ? 0 : err_new(r);
-    r = if_nametoindex(net->name) != 0 ? records_apply(net, out_problem) : 0;
+    if (if_nametoindex(net->name) == 0)
+        return 0;
+    if (sysctl_is("ipv4/conf", "all", "forwarding", 0))
+        log_warning("network.forwarding_restored help=\"tasks need net.ipv4.ip_forward=1: change "
+                    "whatever has set it to 0\"");
+    r = records_apply(net, out_problem); /* This also restores forwarding for IPv6. */
+    if (r == 0)
+        r = sysctl_set("ipv4/conf", "all", "forwarding", 1);
     return r < 0 ? err_up(r) : r;
 }
 

@@ -112,6 +112,9 @@ static const char table[] =
     "  }\n"
     "  chain through_machine {\n"
     "    type filter hook forward priority 0\n"
+    /* Tasks announce segments for an MTU of 1,500, and ICMP may not reach their peers. */
+    "    tcp flags & (syn | rst) == syn iifname \"%1$s\" tcp option maxseg size set rt mtu\n"
+    "    tcp flags & (syn | rst) == syn oifname \"%1$s\" tcp option maxseg size set rt mtu\n"
     "    iifname \"%1$s\" ip daddr 169.254.0.0/16 meta l4proto { tcp, udp } th dport != 53 reject\n"
     "    iifname \"%1$s\" ip daddr . tcp dport @kept_from reject\n"
     /* A connection opened before its peer was known was masqueraded, and would appear to come from

@@ -22,6 +22,7 @@
 #include "server/worker/network/network.h"
 #include "server/worker/oci/bundle_files.h"
 #include "server/worker/oci/gpus.h"
+#include "server/worker/oci/host_dns.h"
 #include "server/worker/oci/oci_config.h"
 #include "server/worker/oci/oci_edits.h"
 #include "server/worker/oci/oci_json.h"
@@ -152,6 +153,20 @@ static char *hosts_of(const Supervise__Spec *spec, const Ecs__ContainerDefinitio
     return mem_string(buffer_text(&text));
 }
 
+static char *mount_resolv_conf(const Supervise__Container *container,
+                               const Supervise__Network *network, struct volumes *volumes)
+{
+    scope(text_free) char *text = network_resolv_conf(network, container->definition);
+    scope(text_free) char *copy = bundle_path(container, HOST_DNS_COPY);
+    int r = network->mode == ECS__NETWORK_MODE__VALUE__host
+                ? file_write(copy, O_CREAT | O_TRUNC, 0600, text_bytes(text))
+                : 0;
+
+    if (r < 0)
+        return mem_format("write %s: %s", copy, strerror(-r));
+    return mount_text(container, "resolv.conf", "/etc/resolv.conf", steal(text), volumes);
+}
+
 static char *mount_name_files(const Supervise__Spec *spec, const Supervise__Container *container,
                               const Supervise__Network *network, const char *hostname,
                               struct volumes *volumes)
@@ -163,10 +178,7 @@ static char *mount_name_files(const Supervise__Spec *spec, const Supervise__Cont
     if (!problem)
         problem = mount_text(container, "hosts", "/etc/hosts", hosts_of(spec, definition, network),
                              volumes);
-    if (!problem)
-        problem = mount_text(container, "resolv.conf", "/etc/resolv.conf",
-                             network_resolv_conf(network, definition), volumes);
-    return problem;
+    return problem ? problem : mount_resolv_conf(container, network, volumes);
 }
 
 /* Mount the files of a log router (firelens/router.h). */

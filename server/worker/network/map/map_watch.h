@@ -24,7 +24,7 @@
 #include "server/worker/session/manager_link.h"
 
 enum {
-    MAP_RECONCILERS = 7,
+    MAP_RECONCILERS = 8,
     MAP_HOLD_MS = 3000,
     MAP_CHECK_MS = 10000,      /* How often reconcilers run while nothing changes. */
     MAP_RETRY_MS = 1000,       /* How often they run while one of them is failing. */

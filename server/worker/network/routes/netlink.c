@@ -38,6 +38,13 @@ void netlink_close(struct netlink *netlink)
     free(netlink);
 }
 
+int netlink_subscribe(struct netlink *netlink, int group)
+{
+    return mnl_socket_setsockopt(netlink->socket, NETLINK_ADD_MEMBERSHIP, &group, sizeof group) < 0
+               ? err_new(-errno)
+               : 0;
+}
+
 struct nlmsghdr *netlink_begin(struct netlink *netlink, uint16_t type, uint16_t flags,
                                const void *header, size_t header_len)
 {
@@ -83,6 +90,18 @@ int netlink_request(struct netlink *netlink, netlink_each *each, void *context)
                 each(context, message);
         }
     }
+}
+
+int netlink_drain(struct netlink *netlink, netlink_each *each, void *context)
+{
+    const int fd = mnl_socket_get_fd(netlink->socket);
+    int left;
+
+    while ((left = (int)recv(fd, netlink->response, RESPONSE_BYTES, MSG_DONTWAIT)) >= 0)
+        for (const struct nlmsghdr *message = (const struct nlmsghdr *)netlink->response;
+             mnl_nlmsg_ok(message, left); message = mnl_nlmsg_next(message, &left))
+            each(context, message);
+    return errno == EAGAIN ? 0 : err_new(-errno);
 }
 
 static const struct nlattr *find_between(const void *first, const char *end, uint16_t type)

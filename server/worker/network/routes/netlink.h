@@ -16,6 +16,9 @@ int netlink_open(int bus, struct netlink **out);
 void netlink_close(struct netlink *netlink); /* Accepts NULL. */
 SCOPED(struct netlink *, netlink_close);
 
+/* Subscribe to a multicast group, such as RTNLGRP_IPV4_ROUTE. Send no requests on that socket. */
+int netlink_subscribe(struct netlink *netlink, int group);
+
 /* Start the next request with a copy of its family's header. The caller may add up to 900 bytes of
  * attributes to the returned message, which is valid until it is sent. */
 struct nlmsghdr *netlink_begin(struct netlink *netlink, uint16_t type, uint16_t flags,
@@ -25,6 +28,10 @@ struct nlmsghdr *netlink_begin(struct netlink *netlink, uint16_t type, uint16_t 
  * message before the result. */
 typedef void netlink_each(void *context, const struct nlmsghdr *message);
 int netlink_request(struct netlink *netlink, netlink_each *each, void *context);
+
+/* Call `each` for every notification that has arrived, without blocking. -ENOBUFS: some were
+ * lost. */
+int netlink_drain(struct netlink *netlink, netlink_each *each, void *context);
 
 /* Find an attribute in a message whose family header has `header_len` bytes. Returns a pointer into
  * `message`, or NULL. */

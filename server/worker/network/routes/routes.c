@@ -17,6 +17,7 @@
 #include "server/worker/network/routes/overlay.h"
 #include "server/worker/network/routes/route_apply.h"
 #include "server/worker/network/routes/route_rules.h"
+#include "server/worker/network/routes/routing.h"
 #include "server/worker/network/routes/subnet_agreement.h"
 #include "storage/files/file.h"
 
@@ -28,6 +29,7 @@ struct routes {
     bool has_key;
     uint8_t public_key[OVERLAY_KEY_BYTES];
     int range_fd;
+    struct netlink *watch; /* NULL in a lab, whose workers have no routes to each other. */
 
     char bridge[IF_NAMESIZE]; /* Bridge name in the last round. */
     struct route_applier applier;
@@ -190,6 +192,8 @@ static char *run_round(struct routes *routes, const struct map_round *round, str
     int agreed = agreement_update(net, &input), r = agreed;
 
     if (r >= 0)
+        r = round->is_check ? range_reject(net) : 0;
+    if (r == 0)
         r = interface_addresses_read(netlink, &local_addresses);
     if (r == 0 && cidr_of_address(routes->address, &address))
         r = segment_read(netlink, &local_addresses, &address, &segment);
@@ -266,7 +270,8 @@ static bool has_drifted(void *context)
 {
     const struct routes *routes = context;
 
-    return range_is_removed(routes->range_fd) ||
+    return (routes->watch && routing_watch_saw_removal(routes->watch)) ||
+           range_is_removed(routes->range_fd) ||
            (routes->applier.table.len > 0 && !route_rules_exist(routes->bridge));
 }
 
@@ -307,6 +312,8 @@ struct routes *routes_open(const struct routes_config *config)
         overlay_public_key(config->private_key, routes->public_key);
     }
     r = hold_subnet(routes);
+    if (r == 0 && !loopback_contains(routes->address))
+        r = routing_watch_open(&routes->watch);
     if (r == 0)
         return routes;
     log_warning("network.range_failed error=\"%s\"", err_trace());
@@ -320,6 +327,7 @@ void routes_close(struct routes *routes)
         return;
     if (routes->range_fd >= 0 && network_release(routes->dir, routes->range_fd) < 0)
         log_warning("network.range_failed error=\"%s\"", err_trace());
+    netlink_close(routes->watch);
     route_applier_fini(&routes->applier);
     buffer_fini(&routes->last_input);
     free(routes->no_overlay);

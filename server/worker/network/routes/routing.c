@@ -324,3 +324,39 @@ char *routing_change(struct netlink *netlink, uint32_t subnet, struct routing *c
             keep_first_error(&problem, change(netlink, subnet, &current->list[i], false));
     return problem;
 }
+
+/* ---- watching */
+
+int routing_watch_open(struct netlink **out)
+{
+    static const int groups[] = {RTNLGRP_IPV4_ROUTE, RTNLGRP_IPV6_ROUTE, RTNLGRP_IPV4_RULE,
+                                 RTNLGRP_IPV6_RULE};
+    scope(netlink_close) struct netlink *watch = NULL;
+    int r = netlink_open(NETLINK_ROUTE, &watch);
+
+    for (size_t i = 0; r == 0 && i < sizeof groups / sizeof *groups; i++)
+        r = netlink_subscribe(watch, groups[i]);
+    if (r == 0)
+        *out = steal(watch);
+    return err_up(r);
+}
+
+static void on_change(void *context, const struct nlmsghdr *message)
+{
+    bool *is_removed = context;
+    uint8_t protocol = 0;
+
+    if (message->nlmsg_type == RTM_DELROUTE)
+        protocol = ((const struct rtmsg *)mnl_nlmsg_get_payload(message))->rtm_protocol;
+    else if (message->nlmsg_type == RTM_DELRULE)
+        netlink_attribute(message, sizeof(struct fib_rule_hdr), FRA_PROTOCOL, &protocol,
+                          sizeof protocol);
+    *is_removed |= protocol == PROTOCOL;
+}
+
+bool routing_watch_saw_removal(struct netlink *watch)
+{
+    bool is_removed = false;
+
+    return netlink_drain(watch, on_change, &is_removed) < 0 || is_removed;
+}

@@ -44,6 +44,13 @@ SCOPED(struct routing, routing_free);
 int routing_read(struct netlink *netlink, uint32_t subnet, struct routing *out,
                  struct subnet_set *out_manual);
 
+/* Open a socket that is notified of changes of routes and rules. The caller closes *out. */
+int routing_watch_open(struct netlink **out);
+
+/* Return whether an entry of any worker may have been removed since the last call, as
+ * systemd-networkd does with entries that it has not created. Never blocks. */
+bool routing_watch_saw_removal(struct netlink *watch);
+
 struct routing_devices {
     int segment, overlay; /* Interface indexes. 0: none, so no routes use it. */
     bool has_ipv6;
