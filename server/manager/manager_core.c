@@ -34,6 +34,7 @@ enum {
     ELECTION_MS = 300,               /* The adaptive timeout before anything is measured. */
     JOURNAL_BYTES = 4 << 20,
     RESERVE_BYTES = 8 << 20,
+    HEADROOM_BYTES = 256 << 20,
 };
 
 /* ---- callbacks of the loop and the core */
@@ -240,6 +241,8 @@ int manager_open_core(struct manager *manager)
         .map_grows = manager->options.map_mb == 0,
         .journal_bytes = JOURNAL_BYTES,
         .reserve_bytes = RESERVE_BYTES,
+        /* A lab's fault of a full disk stands for one whose headroom is used up. */
+        .headroom_bytes = manager->options.lab_panel ? 0 : HEADROOM_BYTES,
         .incoming = manager->store.incoming,
         .commit_delay_ms = manager->options.commit_delay_ms,
         .retention_ms = manager->options.retention_ms,

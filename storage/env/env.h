@@ -124,6 +124,11 @@ int env_space(const struct env *env, uint64_t *out);
 int env_reserve(struct env *env, uint64_t size);
 bool env_release_reserve(struct env *env);
 
+/* Keep disk space allocated beyond the end of the data file, so that it can grow after others have
+ * filled the disk: `size` bytes, or a sixteenth of a small disk. Allocates only while plenty of
+ * space is free. Returns the bytes that it has, which is 0 on a file system that cannot do this. */
+uint64_t env_keep_headroom(struct env *env, uint64_t size);
+
 /* Preallocate the first `size` bytes of the data file, so that writes there need no more space on
  * file systems that overwrite in place. Call between transactions. -ENOSPC: there is not enough
  * space. */

@@ -1,8 +1,9 @@
 /*
- * Free disk space, and the reserve for when the disk is full.
+ * Free disk space, and the headroom and reserve for when the disk is full.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -51,6 +52,32 @@ int env_reserve(struct env *env, uint64_t size)
 bool env_release_reserve(struct env *env)
 {
     return unlinkat(env->dir_fd, name, 0) == 0;
+}
+
+/* Holes in the file make the result too small, which is safe. */
+static uint64_t headroom_of(const struct stat *data)
+{
+    return (uint64_t)MAX(data->st_blocks * 512 - data->st_size, 0);
+}
+
+uint64_t env_keep_headroom(struct env *env, uint64_t size)
+{
+    struct statvfs disk;
+    struct stat data;
+    int fd;
+
+    if (fstatat(env->dir_fd, "data.mdb", &data, 0) < 0 || fstatvfs(env->dir_fd, &disk) < 0)
+        return 0;
+    size = MIN(size, disk.f_blocks * disk.f_frsize / 16);
+    if (headroom_of(&data) >= size - size / 4 || disk.f_bavail * disk.f_frsize < 2 * size)
+        return headroom_of(&data);
+    fd = openat(env->dir_fd, "data.mdb", O_WRONLY | O_CLOEXEC);
+    if (fd < 0)
+        return headroom_of(&data);
+    if (fallocate(fd, FALLOC_FL_KEEP_SIZE, data.st_size, (off_t)size) == 0)
+        (void)fstat(fd, &data);
+    close(fd);
+    return headroom_of(&data);
 }
 
 static int write_zeros(int fd, off_t from, off_t to)

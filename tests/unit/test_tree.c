@@ -58,6 +58,23 @@ TEST(symbolic_links_are_not_followed)
     ck_assert_int_eq(access(file, F_OK), 0);
 }
 
+TEST(a_size_counts_hard_links_once_and_follows_no_symbolic_link)
+{
+    scope(text_free) char *top = make_dir("top"), *below = make_dir("top/below");
+    scope(text_free) char *file = mem_format("%s/file", below);
+    scope(text_free) char *hard = mem_format("%s/hard", top), *soft = mem_format("%s/soft", top);
+    struct tree_size size = {0};
+    int fd = open(file, O_WRONLY | O_CREAT, 0644);
+
+    ck_assert_int_eq(posix_fallocate(fd, 0, 1 << 20), 0);
+    ck_assert_int_eq(ftruncate(fd, 1 << 30), 0);
+    close(fd);
+    ck_assert(link(file, hard) == 0 && symlink(below, soft) == 0);
+    tree_add_size(top, &size);
+    ck_assert_uint_eq(size.files, 5);
+    ck_assert(size.bytes >= 1 << 20 && size.bytes < 3 << 19);
+}
+
 /* Paths are limited to 4096 bytes. */
 TEST(no_tree_is_too_deep)
 {

@@ -54,6 +54,7 @@ struct core_config {
     /* Disk space reserved for votes and reports, or 0. With less free space, users' writes are
      * refused. */
     uint64_t reserve_bytes;
+    uint64_t headroom_bytes; /* For env_keep_headroom(), or 0. It counts as free space. */
     /* Size for a new journal. With 0 there is no journal, and every turn that writes commits. */
     size_t journal_bytes;
     /* Directory next to that of `env`, for a snapshot fetched from another manager. Borrowed

@@ -1,9 +1,10 @@
 /*
  * Handling of a nearly full disk (docs/dev/decisions/0014). Users' writes are refused while there
  * is still space for what keeps the cluster alive: votes, reports and the bookkeeping of reads. A
- * manager is short of space when less is free than its reserve, or when it had to spend the
- * reserve. It reports that in each Append result. A leader that is short of space transfers
- * leadership to a voter that is not, and refuses writes for which no majority has space.
+ * manager is short of space when less is free than its reserve, counting the headroom of its data
+ * file, or when it had to spend the reserve. It reports that in each Append result. A leader that
+ * is short of space transfers leadership to a voter that is not, and refuses writes for which no
+ * majority has space.
  */
 #include <errno.h>
 #include <string.h>
@@ -21,14 +22,16 @@ enum {
 
 static bool has_reserve(struct core *core)
 {
-    uint64_t want = core->config.reserve_bytes, free_bytes;
+    const struct core_config *config = &core->config;
+    uint64_t want = config->reserve_bytes, free_bytes;
+    uint64_t headroom =
+        config->headroom_bytes ? env_keep_headroom(config->env, config->headroom_bytes) : 0;
 
-    if (env_space(core->config.env, &free_bytes) < 0)
+    if (env_space(config->env, &free_bytes) < 0)
         return !core->space.is_short; /* Unknown, so keep the last result. */
-    if (free_bytes < want)
+    if (free_bytes + headroom < want)
         return false;
-    return !core->space.spent ||
-           (free_bytes >= 2 * want && env_reserve(core->config.env, want) == 0);
+    return !core->space.spent || (free_bytes >= 2 * want && env_reserve(config->env, want) == 0);
 }
 
 void core_check_space(struct core *core)

@@ -21,6 +21,7 @@
 #include "server/worker/network/network.h"
 #include "server/worker/runtime/channels.h"
 #include "server/worker/runtime/cleanup.h"
+#include "server/worker/runtime/eviction.h"
 #include "server/worker/runtime/held_starts.h"
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/pull_status.h"
@@ -314,6 +315,7 @@ static void process_close(struct runtime *runtime)
     pull_status_close(process->pull_status);
     held_starts_close(process->held);
     channels_close(process->channels);
+    evictor_close(process->evictor);
     uv_close((uv_handle_t *)&process->timer, on_handle_closed);
     uv_close((uv_handle_t *)&process->notify_poll, on_handle_closed);
 }
@@ -482,6 +484,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
         return err_up(r);
     }
     process->channels = channels_open(loop, process->dir);
+    process->evictor = evictor_open(loop, process->dir, process->fargate);
     process->pull_status = pull_status_open(loop, process->dir, &process->tasks);
     process->held =
         held_starts_open(loop, &(struct held_starts_config){.api = process->api,

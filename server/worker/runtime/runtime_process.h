@@ -28,6 +28,7 @@ struct process_runtime {
     struct task_cleanup *cleanup;
     struct pull_status *pull_status;
     struct held_starts *held;
+    struct evictor *evictor;
     struct channels *channels;
     uv_timer_t timer; /* Runs while a task needs supervised_tick(). */
     uv_poll_t notify_poll;

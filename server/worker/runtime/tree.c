@@ -16,7 +16,7 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-enum { DEPTH_MAX = 50, NAME_BYTES = 40 };
+enum { DEPTH_MAX = 50, MEASURED_DEPTH_MAX = 256, NAME_BYTES = 40, STAT_BLOCK_BYTES = 512 };
 
 struct removal {
     int top;
@@ -97,4 +97,30 @@ int tree_remove(const char *path)
     struct removal removal = {.top = -1};
 
     return err_new(remove_entry(&removal, AT_FDCWD, path, 0));
+}
+
+/* ---- measuring */
+
+/* A network file system is not queried, because it may hang. */
+static void add_entry(int parent, const char *name, int depth, struct tree_size *size)
+{
+    scope(directory_close) DIR *dir = NULL;
+    struct statx st;
+
+    if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC,
+              STATX_TYPE | STATX_NLINK | STATX_BLOCKS, &st) < 0 ||
+        st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+        return;
+    size->files++;
+    size->bytes += st.stx_blocks * STAT_BLOCK_BYTES /
+                   (S_ISREG(st.stx_mode) && st.stx_nlink > 1 ? st.stx_nlink : 1);
+    if (!S_ISDIR(st.stx_mode) || depth == MEASURED_DEPTH_MAX || open_dir(parent, name, &dir) < 0)
+        return;
+    for (const char *entry; (entry = directory_read(dir, NULL));)
+        add_entry(dirfd(dir), entry, depth + 1, size);
+}
+
+void tree_add_size(const char *path, struct tree_size *size)
+{
+    add_entry(AT_FDCWD, path, 0, size);
 }

@@ -1,9 +1,20 @@
 /*
- * Removes directory trees with untrusted contents: images and containers may leave anything in
- * them.
+ * Removes and measures directory trees with untrusted contents: images and containers may leave
+ * anything in them.
  */
 #pragma once
+
+#include <stdint.h>
 
 /* Remove a file, or a directory recursively at any depth, if it exists. Does not follow symlinks.
  * Mounts below the path may be host volumes, so they are left alone and cause -EBUSY. */
 int tree_remove(const char *path);
+
+struct tree_size {
+    uint64_t bytes; /* On the disk, so without holes. */
+    uint64_t files; /* Of all types. */
+};
+
+/* Add the size of a file or tree to *size. Symlinks are not followed. Omits mounts, whatever cannot
+ * be read, and directories more than 256 levels deep. */
+void tree_add_size(const char *path, struct tree_size *size);

@@ -23,6 +23,7 @@
 #include "server/worker/network/network.h"
 #include "server/worker/oci/task_setup.h"
 #include "server/worker/runtime/cgroup.h"
+#include "server/worker/runtime/eviction.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/supervisor/control.h"
 #include "server/worker/supervisor/footprint.h"
@@ -179,6 +180,8 @@ static void handle_signals(struct shim *shim)
             shim_task_stop(shim->task);
         else if (info.ssi_signo == NETWORK_PUBLIC_SIGNAL)
             shim_task_refresh_public(shim->task);
+        else if (info.ssi_signo == EVICTION_SIGNAL && eviction_reason(info.ssi_int))
+            shim_task_kill(shim->task, eviction_reason(info.ssi_int));
     reap(shim);
 }
 
@@ -255,6 +258,7 @@ static int open_signals(void)
     sigaddset(&set, SIGCHLD);
     sigaddset(&set, SIGCONT); /* From the lease's timer. */
     sigaddset(&set, NETWORK_PUBLIC_SIGNAL);
+    sigaddset(&set, EVICTION_SIGNAL);
     sigprocmask(SIG_SETMASK, &set, NULL);
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }

@@ -11,7 +11,8 @@
  *   SIGKILL to the shim    the kernel kills the containers' main processes (PR_SET_PDEATHSIG);
  *                          the agent cleans up the rest and reports the task STOPPED
  *
- * An exclusive task is also killed when its lease runs out (lease_guard.h).
+ * An exclusive task is also killed when its lease runs out (lease_guard.h), and any task when the
+ * agent evicts it (eviction.h).
  *
  * A task only runs once: the shim locks the task's directory, and exits immediately if it is locked
  * or already has a state file. So starting a second shim is harmless.

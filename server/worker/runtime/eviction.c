@@ -1,0 +1,219 @@
+#include "server/worker/runtime/eviction.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "server/base/mem.h"
+#include "server/base/must.h"
+#include "server/system/clock.h"
+#include "server/system/log.h"
+#include "server/worker/runtime/task_dir.h"
+
+#define GIB ((uint64_t)1 << 30)
+
+enum {
+    INTERVAL_MS = 5000,
+    PAUSE_FACTOR = 20, /* The pause after a pass, as a multiple of the time that it took. */
+    FARGATE_GIB = 20,  /* Fargate's ephemeralStorage unless the definition has one. */
+    LOW_DIVISOR = 20,  /* A disk is nearly full below a twentieth, or 1 GiB if that is less. */
+    SHARE_DIVISOR = 10,
+};
+
+/* ---- the rule */
+
+static bool lacks_bytes(const struct statvfs *disk)
+{
+    return disk->f_bavail < MIN(disk->f_blocks / LOW_DIVISOR, GIB / MAX(disk->f_frsize, 1));
+}
+
+static bool lacks_inodes(const struct statvfs *disk)
+{
+    return disk->f_favail < disk->f_files / LOW_DIVISOR;
+}
+
+enum eviction_cause eviction_decide(const struct statvfs *disk, struct tree_size size,
+                                    uint64_t limit_bytes)
+{
+    uint64_t share = MIN(disk->f_blocks * disk->f_frsize / SHARE_DIVISOR, FARGATE_GIB * GIB);
+
+    if (limit_bytes && size.bytes > limit_bytes)
+        return EVICTION_OVER_LIMIT;
+    if ((lacks_bytes(disk) && size.bytes > share) ||
+        (lacks_inodes(disk) && size.files > disk->f_files / SHARE_DIVISOR))
+        return EVICTION_DISK_FULL;
+    return EVICTION_NONE;
+}
+
+const char *eviction_reason(int cause)
+{
+    switch (cause) {
+    case EVICTION_OVER_LIMIT:
+        return "EphemeralStorageError: the task's files exceed its ephemeralStorage";
+    case EVICTION_DISK_FULL:
+        return "EphemeralStorageError: the worker's disk is nearly full, and this task's files "
+               "outside shared volumes take the most";
+    default:
+        return NULL;
+    }
+}
+
+/* ---- a pass over all tasks */
+
+struct victim {
+    char *id; /* NULL if there is none. */
+    struct tree_size size;
+};
+
+struct evictor {
+    char *dir;
+    bool is_fargate;
+    uv_timer_t timer;
+    uv_work_t work;
+    bool is_busy, is_closed, is_timer_open;
+    /* The pool thread's, while `is_busy`. */
+    struct statvfs disk;
+    struct victim largest;
+    uint64_t took_ms;
+};
+
+static uint64_t limit_of(const struct evictor *evictor, const char *path)
+{
+    uint64_t gib = evictor->is_fargate ? FARGATE_GIB : 0;
+    Supervise__Spec *spec;
+
+    if (task_dir_read_spec(path, &spec) != 0)
+        return 0;
+    if (spec->definition && spec->definition->ephemeral_storage)
+        gib = (uint64_t)spec->definition->ephemeral_storage->size_in_gib;
+    supervise__spec__free_unpacked(spec, NULL);
+    return gib * GIB;
+}
+
+/* Logs have their own limits. */
+static struct tree_size measure(const char *task_path)
+{
+    static const char *const parts[] = {"containers", "volumes", "work"};
+    struct tree_size size = {0};
+
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        scope(text_free) char *path = mem_format("%s/%s", task_path, parts[i]);
+
+        tree_add_size(path, &size);
+    }
+    return size;
+}
+
+static void evict(const char *dir, struct victim victim, enum eviction_cause cause)
+{
+    scope(text_free) char *path = task_dir_path(dir, victim.id);
+    pid_t supervisor = task_dir_lock_holder(path);
+
+    if (supervisor > 0 &&
+        sigqueue(supervisor, EVICTION_SIGNAL, (union sigval){.sival_int = cause}) == 0)
+        log_warning("task.evicted task=%s mib=%" PRIu64 " files=%" PRIu64 " reason=\"%s\"",
+                    victim.id, victim.size.bytes >> 20, victim.size.files, eviction_reason(cause));
+}
+
+static bool is_larger(const struct statvfs *disk, struct tree_size a, struct tree_size b)
+{
+    return lacks_bytes(disk) ? a.bytes > b.bytes : a.files > b.files;
+}
+
+/* A task that has stopped still counts as the largest, because its files are about to go. */
+static void check_task(void *context, const char *task_id)
+{
+    struct evictor *evictor = context;
+    const struct statvfs *disk = &evictor->disk;
+    scope(text_free) char *path = task_dir_path(evictor->dir, task_id);
+    uint64_t limit_bytes = limit_of(evictor, path);
+    enum eviction_cause cause;
+    struct tree_size size;
+
+    if (!limit_bytes && !lacks_bytes(disk) && !lacks_inodes(disk))
+        return;
+    size = measure(path);
+    cause = eviction_decide(disk, size, limit_bytes);
+    if (cause == EVICTION_OVER_LIMIT)
+        evict(evictor->dir, (struct victim){(char *)task_id, size}, cause);
+    if (cause != EVICTION_NONE && is_larger(disk, size, evictor->largest.size)) {
+        free(evictor->largest.id);
+        evictor->largest =
+            (struct victim){cause == EVICTION_DISK_FULL ? mem_string(task_id) : NULL, size};
+    }
+}
+
+static void run_pass(uv_work_t *work)
+{
+    struct evictor *evictor = work->data;
+    uint64_t began_ms = clock_steady_ms();
+
+    if (statvfs(evictor->dir, &evictor->disk) == 0)
+        (void)task_dir_each(evictor->dir, check_task, evictor);
+    if (evictor->largest.id)
+        evict(evictor->dir, evictor->largest, EVICTION_DISK_FULL);
+    free(evictor->largest.id);
+    evictor->largest = (struct victim){0};
+    evictor->took_ms = clock_steady_ms() - began_ms;
+}
+
+/* ---- lifecycle */
+
+static void free_if_done(struct evictor *evictor)
+{
+    if (evictor->is_busy || evictor->is_timer_open)
+        return;
+    free(evictor->dir);
+    free(evictor);
+}
+
+static void on_timer(uv_timer_t *timer);
+
+static void on_pass_done(uv_work_t *work, int status)
+{
+    struct evictor *evictor = work->data;
+
+    (void)status;
+    evictor->is_busy = false;
+    if (!evictor->is_closed)
+        uv_timer_start(&evictor->timer, on_timer, MAX(INTERVAL_MS, PAUSE_FACTOR * evictor->took_ms),
+                       0);
+    free_if_done(evictor);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct evictor *evictor = timer->data;
+
+    evictor->is_busy = true;
+    must_succeed(uv_queue_work(timer->loop, &evictor->work, run_pass, on_pass_done));
+}
+
+struct evictor *evictor_open(uv_loop_t *loop, const char *dir, bool is_fargate)
+{
+    struct evictor *evictor = mem_new(struct evictor);
+
+    evictor->dir = mem_string(dir);
+    evictor->is_fargate = is_fargate;
+    uv_timer_init(loop, &evictor->timer);
+    evictor->timer.data = evictor->work.data = evictor;
+    evictor->is_timer_open = true;
+    uv_timer_start(&evictor->timer, on_timer, INTERVAL_MS, 0);
+    return evictor;
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    struct evictor *evictor = handle->data;
+
+    evictor->is_timer_open = false;
+    free_if_done(evictor);
+}
+
+void evictor_close(struct evictor *evictor)
+{
+    if (!evictor)
+        return;
+    evictor->is_closed = true;
+    uv_close((uv_handle_t *)&evictor->timer, on_timer_closed);
+}

@@ -1,0 +1,93 @@
+"""Tasks share a disk with a manager, and cannot take it down.
+
+The disk is a sparse file, and tasks fill it with fallocate, which writes no data.
+"""
+import os
+import subprocess
+
+import pytest
+
+import container_images
+import machines
+from harness import wait_until
+
+pytestmark = pytest.mark.skipif(bool(machines.missing()), reason=str(machines.missing()))
+
+FILL = "i=0; for size in 1G 32M 1M 16K; do while fallocate -l $size {}/$((i=i+1)); do :; done; done 2>/dev/null; exec sleep 1000"
+
+
+@pytest.fixture(scope="module")
+def disk(tmp_path_factory):
+    path = tmp_path_factory.mktemp("disk")
+    image = path.with_suffix(".img")
+    machines.run("mkfs.ext4", "-q", "-m0", "-T", "largefile", "-J", "size=8", image, "30G")
+    try:
+        mounted = subprocess.run(["mount", "-o", "loop,noinit_itable", image, path], stderr=subprocess.PIPE, text=True)
+    finally:
+        image.unlink()
+    if mounted.returncode != 0:
+        pytest.skip(f"no loop device can be mounted here: {mounted.stderr.strip()}")
+    yield path
+    machines.run("umount", "--lazy", path)
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory, disk):
+    path = tmp_path_factory.mktemp("site")
+    for name in ("m1", "a"):
+        (disk / name).mkdir(mode=0o700)
+        (path / name).symlink_to(disk / name)
+    with machines.Machines(path) as site:
+        a = site.machine("a")
+        site.managers(a)
+        site.workers(a)
+        site.image = container_images.make_image(path / "busybox")
+        yield site
+
+
+def run(site, family, script, mounts=(), **definition):
+    ecs = site.client()
+    ecs.register_task_definition(family=family, networkMode="none", **definition, containerDefinitions=[
+        {"name": "main", "image": site.image, "memory": 64, "command": ["sh", "-c", script], "mountPoints": list(mounts)}])
+    return ecs.run_task(taskDefinition=family)["tasks"][0]["taskArn"]
+
+
+def described(site, arn):
+    return site.client().describe_tasks(tasks=[arn])["tasks"][0]
+
+
+def stopped_reason(site, arn):
+    return wait_until("it is stopped", lambda: (task := described(site, arn))["lastStatus"] == "STOPPED" and task["stoppedReason"])
+
+
+def free_bytes(disk):
+    space = os.statvfs(disk)
+    return space.f_bavail * space.f_frsize
+
+
+def test_a_task_is_stopped_beyond_its_ephemeral_storage(site, disk):
+    task = run(site, "limited", "fallocate -l 22G /tmp/file; exec sleep 1000", ephemeralStorage={"sizeInGiB": 21})
+    assert "exceed its ephemeralStorage" in stopped_reason(site, task)
+    wait_until("its files are gone", lambda: free_bytes(disk) > 25 << 30)
+
+
+def test_only_the_task_that_fills_the_disk_is_stopped(site, disk):
+    modest = run(site, "modest", "fallocate -l 4G /tmp/file; exec sleep 1000")
+    wait_until("it has its file", lambda: free_bytes(disk) < 26 << 30)
+    greedy = run(site, "greedy", FILL.format("/tmp"))
+    assert "disk is nearly full" in stopped_reason(site, greedy)
+    wait_until("its files are gone", lambda: free_bytes(disk) > 20 << 30)
+    assert described(site, modest)["lastStatus"] == "RUNNING"
+    site.client().stop_task(task=modest)
+    wait_until("the disk is empty again", lambda: free_bytes(disk) > 27 << 30)
+
+
+def test_the_manager_accepts_changes_after_a_shared_volume_has_filled_the_disk(site, disk):
+    task = run(site, "stateful", FILL.format("/data"), mounts=[{"sourceVolume": "data", "containerPath": "/data"}],
+               volumes=[{"name": "data", "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}}])
+    wait_until("the disk is full", lambda: free_bytes(disk) < 1 << 20)
+    secrets = site.client("secretsmanager")
+    for number in range(200):  # More than the reserve holds.
+        secrets.create_secret(Name=f"s{number}", SecretString="x" * 60000)
+    assert free_bytes(disk) < 1 << 20 and not site.status(site.leader())["disk_full"]
+    assert described(site, task)["lastStatus"] != "STOPPED"
