@@ -399,6 +399,9 @@ static int prepare(struct up *up)
     scope(record_free) struct record *record = first_record(up);
     int r = lab_dir_create(up->dir, &up->created);
 
+    if (r == -EPERM)
+        return cli_failed(up->program, "%s belongs to another user: choose a directory of your own",
+                          up->dir);
     if (r < 0)
         return cli_failed(up->program, "%s: %s", up->dir, strerror(-r));
     r = lab_dir_lock(up->dir, &up->lock);

@@ -23,6 +23,7 @@
 #include "server/lab/object_store.h"
 #include "server/lab/orders.h"
 #include "server/lab/spares.h"
+#include "server/net/owner.h"
 #include "server/system/descriptors.h"
 #include "server/system/log.h"
 #include "server/worker/volumes/encrypted_disk.h"
@@ -293,8 +294,11 @@ static void open_panel(struct daemon *daemon)
 static char *start_lab(struct daemon *daemon)
 {
     struct control_options control = {daemon->dir, on_request, daemon};
-    int r = control_open(&daemon->loop, &control, &daemon->control);
+    int r = owner_check_support();
 
+    if (r < 0)
+        return failure("finding the users of sockets (the kernel's module tcp_diag)", r);
+    r = control_open(&daemon->loop, &control, &daemon->control);
     if (r < 0)
         return failure("the control socket", r);
     r = encrypted_disk_create_key(daemon->dir);

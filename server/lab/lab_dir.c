@@ -18,6 +18,7 @@
 #include "server/cli/logs/task_files.h"
 #include "server/lab/launch.h"
 #include "server/lab/machine.h"
+#include "server/net/owner.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -73,6 +74,18 @@ int lab_dir_check(const char *dir)
     return err_up(r);
 }
 
+/* Whoever can write there can run commands as this user. */
+static int make_private(const char *dir)
+{
+    struct stat st;
+
+    if (access(dir, R_OK | W_OK | X_OK) < 0 || stat(dir, &st) < 0)
+        return -errno;
+    if (!owner_is_user(st.st_uid))
+        return -EPERM;
+    return st.st_mode & 077 && chmod(dir, 0700) < 0 ? -errno : 0;
+}
+
 int lab_dir_create(const char *dir, size_t *out_created)
 {
     char *path = mem_string(dir);
@@ -92,8 +105,8 @@ int lab_dir_create(const char *dir, size_t *out_created)
             break;
     }
     free(path);
-    if (r == 0 && access(dir, R_OK | W_OK | X_OK) < 0)
-        r = -errno;
+    if (r == 0)
+        r = make_private(dir);
     if (r < 0) {
         lab_dir_undo_create(dir, created);
         return err_new(r);

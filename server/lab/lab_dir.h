@@ -27,7 +27,8 @@ char *lab_dir_select(const char *program, const char *requested);
 int lab_dir_check(const char *dir);
 
 /* Create the directory and its parents. *out_created is the number created, for
- * lab_dir_undo_create(). On failure nothing is left behind. */
+ * lab_dir_undo_create(). Closes an existing directory to other users; -EPERM means that it is
+ * another user's. On failure nothing is left behind. */
 int lab_dir_create(const char *dir, size_t *out_created);
 void lab_dir_undo_create(const char *dir, size_t created);
 

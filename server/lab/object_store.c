@@ -7,6 +7,7 @@
 #include "server/base/hex.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/lab/clients/client_files.h"
 #include "server/lab/on_demand.h"
 #include "server/system/log.h"
 #include "server/system/program_path.h"
@@ -18,9 +19,10 @@ enum { SECRET_BYTES = 20 };
 
 /* SeaweedFS's servers. Each has a port for HTTP and one for gRPC. */
 static const char *const servers[] = {"s3", "master", "volume", "filer"};
-enum { SERVERS = sizeof servers / sizeof *servers, PORTS = 2 * SERVERS, S3_PORT = 0 };
+enum { SERVERS = sizeof servers / sizeof *servers, PORTS = 2 * SERVERS };
 
 static const char fixed_options[] = "dir=.\n"
+                                    "disableHttp=true\n"
                                     "ip=127.0.0.1\n"
                                     "ip.bind=127.0.0.1\n"
                                     "master.peers=none\n"
@@ -33,7 +35,7 @@ static const char fixed_options[] = "dir=.\n"
                                     "filer.allowedOrigins=none\n"
                                     "s3=true\n"
                                     "s3.config=identities.json\n"
-                                    "s3.localSocket=s3.sock\n"
+                                    "s3.localSocket=" ON_DEMAND_SOCKET "\n"
                                     "s3.port.iceberg=0\n";
 
 struct object_store {
@@ -50,6 +52,24 @@ static int write_file(const char *dir, const char *name, struct bytes content)
     scope(text_free) char *path = mem_format("%s/s3/%s", dir, name);
 
     return err_up(file_replace(path, content, 0600, FILE_NO_SYNC));
+}
+
+/* Every user can connect to the store's ports. So its servers accept only each other's certificate,
+ * and objects only with a token. */
+static int write_security(const char *dir, const char *secret)
+{
+    scope(buffer_fini) struct buffer text = {0};
+
+    buffer_append_format(&text,
+                         "jwt.signing.key = '%s'\njwt.signing.read.key = '%s'\n"
+                         "grpc.ca = '.." CLIENT_AUTHORITY "'\n",
+                         secret, secret);
+    for (size_t i = 0; i <= SERVERS; i++)
+        buffer_append_format(&text,
+                             "[grpc.%s]\ncert = '.." CLIENT_AUTHORITY "'\n"
+                             "key = '.." CLIENT_AUTHORITY_KEY "'\n",
+                             i < SERVERS ? servers[i] : "client");
+    return err_up(write_file(dir, "security.toml", text_bytes(buffer_text(&text))));
 }
 
 static int write_keys(const char *dir)
@@ -72,6 +92,8 @@ static int write_keys(const char *dir)
                    "\"credentials\": [{\"accessKey\": \"CAISLAB\", \"secretKey\": \"%s\"}]}]}\n",
                    secret);
     r = write_file(dir, "keys", text_bytes(keys));
+    if (r == 0)
+        r = write_security(dir, secret);
     return err_up(r < 0 ? r : write_file(dir, "identities.json", text_bytes(identities)));
 }
 
@@ -110,17 +132,19 @@ void object_store_clear(const char *dir)
 
 /* ---- the process */
 
+/* The umask protects its sockets in /tmp. */
 static int spawn_store(const struct object_store *store, pid_t *out_pid)
 {
     scope(text_free) char *home = mem_format("HOME=%s/s3", store->dir);
-    const char *const argv[] = {store->program, "-logtostderr=true", "server", "-options=options",
-                                NULL};
+    const char *const argv[] = {"/bin/sh", "-c",
+                                "umask 077; exec \"$0\" -logtostderr=true server -options=options",
+                                store->program, NULL};
     const char *const variables[] = {home, "TMPDIR=.", "WEED_MASTER_VOLUME_GROWTH_COPY_1=1", NULL};
 
-    return err_up(on_demand_spawn(store->dir, "s3", argv, variables, out_pid));
+    return err_up(on_demand_spawn(store->server, argv, variables, out_pid));
 }
 
-static int start(void *owner, uint16_t *out_port, pid_t *out_pid)
+static int start(void *owner, pid_t *out_pid)
 {
     struct object_store *store = owner;
     int r = on_demand_find_ports(store->ports, PORTS);
@@ -133,7 +157,6 @@ static int start(void *owner, uint16_t *out_port, pid_t *out_pid)
     if (r < 0)
         return err_up(r);
     log_info("lab.store_started pid=%d", (int)*out_pid);
-    *out_port = store->ports[S3_PORT];
     return 0;
 }
 
@@ -170,8 +193,9 @@ int object_store_open(uv_loop_t *loop, const char *dir, struct object_store **ou
     store->dir = dir;
     r = setenv("CAIS_S3_KEYS", keys, 1) < 0 ? err_new(-errno) : write_keys(dir);
     if (r == 0)
-        r = on_demand_open(loop, &(struct on_demand_options){"CAIS_S3", start, on_failed, store},
-                           &store->server);
+        r = on_demand_open(
+            loop, &(struct on_demand_options){dir, "s3", "CAIS_S3", start, on_failed, store},
+            &store->server);
     if (r < 0) {
         free(store);
         return err_up(r);
@@ -186,7 +210,7 @@ void object_store_close(struct object_store *store)
     if (!store)
         return;
     on_demand_close(store->server);
-    if (store->ports[S3_PORT]) /* The lab's directory may be gone. */
+    if (store->ports[0]) /* The lab's directory may be gone. */
         remove_sockets(store->ports);
     free(store->program);
     free(store);

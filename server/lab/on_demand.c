@@ -10,6 +10,8 @@
 #include "server/lab/down/force_kill.h"
 #include "server/lab/network/nodes/acceptor.h"
 #include "server/lab/network/nodes/relay.h"
+#include "server/net/local.h"
+#include "server/net/owner.h"
 #include "server/system/spawn.h"
 #include "storage/files/file.h"
 
@@ -17,10 +19,10 @@ enum { TICK_MS = 50, START_MS = 55000, WAITING_MAX = 1024 };
 
 struct on_demand {
     struct on_demand_options options;
+    char *dir; /* The server's directory. */
     struct acceptor *gate;
     uv_timer_t timer; /* Runs while connections wait. */
     pid_t pid;        /* 0 while the server is not running. */
-    uint16_t port;
     uint64_t deadline_ms;
     int waiting[WAITING_MAX];
     size_t waiting_count;
@@ -48,12 +50,11 @@ int on_demand_find_ports(uint16_t *ports, size_t count)
 
 /* ---- the process */
 
-int on_demand_spawn(const char *lab_dir, const char *name, const char *const *argv,
+int on_demand_spawn(const struct on_demand *server, const char *const *argv,
                     const char *const *variables, pid_t *out_pid)
 {
-    scope(text_free) char *dir = mem_format("%s/%s", lab_dir, name),
-                          *log = mem_format("%s.log", dir);
-    scope(text_free) char *marker = force_kill_marker(lab_dir);
+    scope(text_free) char *log = mem_format("%s.log", server->dir);
+    scope(text_free) char *marker = force_kill_marker(server->options.lab_dir);
     scope(file_close) int output = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     const struct spawn_fd fds[] = {
         {SPAWN_DEV_NULL, STDIN_FILENO}, {output, STDOUT_FILENO}, {output, STDERR_FILENO}};
@@ -67,7 +68,7 @@ int on_demand_spawn(const char *lab_dir, const char *name, const char *const *ar
     while (*variables++);
     return err_up(spawn_start(&(struct spawn){.argv = argv,
                                               .environment = (const void *)environment.base,
-                                              .dir = dir,
+                                              .dir = server->dir,
                                               .fds = fds,
                                               .fd_count = sizeof fds / sizeof *fds,
                                               .group = SPAWN_NEW_GROUP,
@@ -103,35 +104,24 @@ static void on_relay_ended(void *owner)
     (void)owner;
 }
 
-static bool is_listening(const struct sockaddr_in *at)
-{
-    scope(file_close) int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-
-    /* On loopback the handshake is normally complete when the first call returns. */
-    for (int i = 0; fd >= 0 && i < 2; i++)
-        if (connect(fd, (const struct sockaddr *)at, sizeof *at) == 0)
-            return true;
-    return false;
-}
-
 static void on_tick(uv_timer_t *timer)
 {
     struct on_demand *server = timer->data;
-    struct relay_options options = {.target = loopback(server->port), .ended = on_relay_ended};
+    struct relay_options options = {.ended = on_relay_ended};
     struct relay *relay;
-    int r = 0;
+    int callee, r = 0;
 
     if (!is_running(server) || uv_now(timer->loop) > server->deadline_ms) {
         fail(server, 0);
         return;
     }
-    if (!is_listening(&options.target))
-        return;
-    uv_timer_stop(timer);
     while (server->waiting_count > 0 && r == 0) {
+        if (local_dial(server->dir, ON_DEMAND_SOCKET, &callee) < 0)
+            return;
         options.caller = server->waiting[--server->waiting_count];
-        r = relay_open(timer->loop, &options, &relay);
+        r = relay_join(timer->loop, &options, callee, &relay);
     }
+    uv_timer_stop(timer);
     if (r < 0)
         fail(server, r);
 }
@@ -142,7 +132,7 @@ static void on_accepted(void *owner, int fd, const struct sockaddr_in *from)
     int r;
 
     (void)from;
-    if (server->waiting_count == WAITING_MAX) {
+    if (server->waiting_count == WAITING_MAX || !owner_is_peer(fd)) {
         acceptor_refuse(fd);
         return;
     }
@@ -151,9 +141,7 @@ static void on_accepted(void *owner, int fd, const struct sockaddr_in *from)
         return;
     server->deadline_ms = uv_now(server->timer.loop) + START_MS;
     uv_timer_start(&server->timer, on_tick, 0, TICK_MS);
-    r = is_running(server)
-            ? 0
-            : server->options.start(server->options.owner, &server->port, &server->pid);
+    r = is_running(server) ? 0 : server->options.start(server->options.owner, &server->pid);
     if (r < 0)
         fail(server, r);
 }
@@ -186,6 +174,7 @@ int on_demand_open(uv_loop_t *loop, const struct on_demand_options *options, str
         free(server);
         return err_up(r);
     }
+    server->dir = mem_format("%s/%s", options->lab_dir, options->name);
     uv_timer_init(loop, &server->timer);
     server->timer.data = server;
     *out = server;
@@ -194,7 +183,10 @@ int on_demand_open(uv_loop_t *loop, const struct on_demand_options *options, str
 
 static void on_closed(uv_handle_t *handle)
 {
-    free(handle->data);
+    struct on_demand *server = handle->data;
+
+    free(server->dir);
+    free(server);
 }
 
 void on_demand_close(struct on_demand *server)

@@ -11,6 +11,7 @@
 #include "server/base/must.h"
 #include "server/net/handshake_queue.h"
 #include "server/net/output_queue.h"
+#include "server/net/owner.h"
 #include "server/net/tcp.h"
 
 /*
@@ -446,7 +447,7 @@ int stream_accept(uv_tcp_t *listening, const struct listener_config *config,
                   struct stream **out)
 {
     struct stream *stream = NULL;
-    int len = sizeof stream->peer;
+    int len = sizeof stream->peer, fd;
     int r = stream_new(listening->loop, AF_UNSPEC, &stream);
 
     if (r < 0)
@@ -456,6 +457,9 @@ int stream_accept(uv_tcp_t *listening, const struct listener_config *config,
         r = tcp_set_options(&stream->tcp, STREAM_DEAD_MS);
     if (r == 0)
         r = uv_tcp_getpeername(&stream->tcp, (struct sockaddr *)&stream->peer, &len);
+    if (r == 0 && config->is_for_owner &&
+        (uv_fileno((uv_handle_t *)&stream->tcp, &fd) < 0 || !owner_is_peer(fd)))
+        r = -EACCES;
     if (r < 0) {
         stream_close(stream, NULL, NULL);
         return err_new(r);

@@ -135,6 +135,7 @@ struct listener_config {
     struct tls_identity *tls;
     /* As in tls_accept(). In addition, handshakes wait for their turn (handshake_queue.h). */
     bool is_rpc;
+    bool is_for_owner;        /* Connections of other users (owner.h) are closed immediately. */
     uint64_t handshake_ms;    /* Handshake timeout; 0 means TLS_HANDSHAKE_MS. */
     unsigned connections_max; /* Further connections are closed immediately. */
     /* The callback must call stream_own() or stream_close(). */

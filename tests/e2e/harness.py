@@ -185,6 +185,17 @@ def free_port():
 CONNECT_S = 2.5 * SLOWDOWN  # Allows for one lost SYN.
 
 
+def connect_as(user, address, source=None):
+    """Return a TCP connection that the kernel attributes to this user. Needs root."""
+    connection = socket.socket()
+    os.fchown(connection.fileno(), user, user)
+    connection.settimeout(HANG_S)
+    if source:
+        connection.bind((source, 0))
+    connection.connect(address)
+    return connection
+
+
 def fetch(address, timeout=HANG_S, path="/"):
     """GET a path there: the body, or None when nobody answers. A kernel accepts a connection however busy its machine is,
     so only one without power needs CONNECT_S."""

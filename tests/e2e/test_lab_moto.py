@@ -38,6 +38,11 @@ def test_a_lab_reports_a_broken_moto_and_issues_certificates(fresh_lab, tmp_path
         assert "moto_server is not in PATH" in fresh_lab.up("--moto", *EMPTY, check=False).stderr
     install(tmp_path, "false", monkeypatch)
     fresh_lab.up("--moto", *EMPTY)
+    if os.geteuid() == 0:
+        gate = harness.environment_of(fresh_lab.managers()["m1"]["pid"])[0]["CAIS_LAB_MOTO"]
+        with pytest.raises(ConnectionResetError), harness.connect_as(65534, ("127.0.0.1", int(gate.rpartition(":")[2]))) as stranger:
+            stranger.recv(1)
+        assert "lab.moto_started" not in (fresh_lab.directory / "lab.log").read_text()
     assert "see moto.log" in refusal(fresh_lab.client(service="dynamodb").list_tables)
     assert fresh_lab.client(service="cloudwatch").describe_alarms()["MetricAlarms"] == []
     assert "Cais does not serve rds:" in refusal(fresh_lab.client(service="rds").describe_global_clusters)

@@ -59,6 +59,27 @@ def store_pids(lab):
     return [int(pid) for pid in started if os.path.exists(f"/proc/{pid}/exe")]
 
 
+def test_the_stores_own_ports_give_no_access_to_objects(lab, s3):
+    s3.create_bucket(Bucket="private")
+    s3.put_object(Bucket="private", Key="file", Body=b"secret" * 100000)
+    ports = {name: int(port) for name, port in re.findall(r"(\w+\.port[.a-z]*)=([1-9]\d*)", (lab.directory / "s3" / "options").read_text())}
+
+    def first_line(port, request):
+        with socket.create_connection(("127.0.0.1", port), harness.HANG_S) as connection, contextlib.suppress(ConnectionError):
+            connection.sendall(request.encode())
+            return connection.recv(12)
+        return b""
+
+    for server, request, status in (("s3", "GET /private/file", b"403"), ("filer", "GET /buckets/private/file", b"404"),
+                                    ("master", "GET /col/delete?collection=private", b"404"), ("volume", "GET /1,0101010101", b"401")):
+        assert first_line(ports[f"{server}.port"], f"{request} HTTP/1.1\r\nHost: localhost\r\n\r\n").endswith(status), server
+        assert first_line(ports[f"{server}.port.grpc"], "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") == b"", server
+        assert os.stat(f"/tmp/seaweedfs-{server}-grpc-{ports[f'{server}.port.grpc']}.sock").st_mode & 0o077 == 0
+    assert len(s3.get_object(Bucket="private", Key="file")["Body"].read()) == 600000
+    s3.delete_object(Bucket="private", Key="file")
+    s3.delete_bucket(Bucket="private")
+
+
 def refusal(call, **request):
     with pytest.raises(botocore.exceptions.ClientError) as raised:
         call(**request)

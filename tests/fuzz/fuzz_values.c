@@ -27,6 +27,7 @@
 #include "server/manager/outgoing/allowed.h"
 #include "server/model/arn/arn.h"
 #include "server/model/arn/arn_resource.h"
+#include "server/model/network/aws_hosts.h"
 #include "server/model/network/cidr.h"
 #include "server/model/network/dns_view.h"
 #include "server/model/network/worker_groups.h"
@@ -336,7 +337,7 @@ static void run_proxy(const struct sample *sample)
     const struct proxy_options fixed = {"http://proxy.test:1", sample->rest};
 
     must(strstr(sample->first, url_target_of(sample->first).host));
-    (void)aws_proxy_is_aws_host(url_target_of(sample->first).host);
+    (void)aws_host_is_api(url_target_of(sample->first).host);
     free(aws_proxy_exemptions(sample->rest));
     if (is_accepted(proxy_options_check(&options)) && *sample->first)
         must(url_target_of(sample->first).port > 0);

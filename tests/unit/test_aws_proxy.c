@@ -2,6 +2,7 @@
 #include "server/base/mem.h"
 #include "server/lab/clients/aws_proxy.h"
 #include "server/lab/clients/client_files.h"
+#include "server/model/network/aws_hosts.h"
 #include "tests/unit/cases.h"
 
 static const struct {
@@ -21,7 +22,7 @@ static const struct {
 
 TEST(only_the_hosts_of_apis_go_to_the_lab, .rows = ROWS(hosts))
 {
-    ck_assert_int_eq(aws_proxy_is_aws_host(hosts[_i].host), hosts[_i].is_aws);
+    ck_assert_int_eq(aws_host_is_api(hosts[_i].host), hosts[_i].is_aws);
 }
 
 TEST(no_exemption_lets_a_client_reach_aws)

@@ -371,6 +371,7 @@ int peers_open(uv_loop_t *loop, const struct peers_config *config, struct peers 
     struct peers *peers = mem_new(struct peers);
     struct listener_config listening = {.at = config->listen,
                                         .socket = config->socket,
+                                        .is_for_owner = config->is_for_owner,
                                         .tls = config->identity,
                                         .connections_max = INCOMING_MAX,
                                         .accepted = on_accepted,

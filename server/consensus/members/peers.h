@@ -42,6 +42,7 @@ struct peers_config {
     struct tls_identity *identity; /* Borrowed until everything is closed. NULL for no TLS. */
     const struct sockaddr_storage *listen; /* Copied, like `source`. */
     int socket;                            /* As in listener_config. */
+    bool is_for_owner;                     /* Likewise. */
     uint32_t highest_level;                /* Announced in Hello. */
     uint32_t previous_level;               /* Peers that do not support it are refused. */
     const struct sockaddr_storage *source; /* The address to dial from (port 0). */

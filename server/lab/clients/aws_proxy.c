@@ -1,6 +1,5 @@
 #include "server/lab/clients/aws_proxy.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
@@ -11,7 +10,9 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/base/url.h"
+#include "server/model/network/aws_hosts.h"
 #include "server/net/channel.h"
+#include "server/net/owner.h"
 #include "server/net/tls/pem.h"
 #include "server/net/web/proxy.h"
 #include "server/net/web/proxy_tunnel.h"
@@ -19,43 +20,14 @@
 
 enum { CONNECT_BYTES_MAX = 16 << 10, CONNECT_MS = 30 * 1000 };
 
-static const char *const aws_domains[] = {".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu",
-                                          ".api.aws", ".api.amazonwebservices.com.cn"};
-enum { AWS_DOMAINS = sizeof aws_domains / sizeof *aws_domains };
-
 /* ---- hosts */
-
-static void to_lower(char *text)
-{
-    for (; *text; text++)
-        *text = (char)tolower((unsigned char)*text);
-}
-
-bool aws_proxy_is_aws_host(const char *host)
-{
-    /* These serve public files, and no API. */
-    static const char *const downloads[] = {"checkip.amazonaws.com", "ip-ranges.amazonaws.com",
-                                            "truststore.pki.rds.amazonaws.com", NULL};
-    scope(text_free) char *name =
-        mem_format("%.*s", (int)strlen(host) - text_ends_with(host, "."), host);
-
-    to_lower(name);
-    for (size_t i = 0; i < AWS_DOMAINS; i++)
-        if (text_ends_with(name, aws_domains[i]))
-            return !text_in_list(name, downloads);
-    return false;
-}
 
 static bool may_exempt_aws(const char *entry)
 {
     const char *start = entry + strspn(entry, " *.");
     scope(text_free) char *host = mem_format(".%.*s", (int)strcspn(start, " :"), start);
 
-    to_lower(host);
-    for (size_t i = 0; i < AWS_DOMAINS; i++)
-        if (text_ends_with(aws_domains[i], host))
-            return true;
-    return !*start || aws_proxy_is_aws_host(host);
+    return !*start || aws_host_is_below(host) || aws_host_is_api(host);
 }
 
 char *aws_proxy_exemptions(const char *list)
@@ -146,7 +118,7 @@ static void serve_tunnel(const struct aws_proxy *proxy, struct channel *client)
     if (!address)
         return;
     target = url_target_of(address);
-    is_aws = aws_proxy_is_aws_host(target.host);
+    is_aws = aws_host_is_api(target.host);
     r = is_aws ? channel_dial(proxy->lab, deadline_ms, &server)
                : dial_outside(address, deadline_ms, &server);
     response = r == 0 ? mem_string("HTTP/1.1 200 OK\r\n\r\n")
@@ -163,7 +135,8 @@ static void *tunnel_thread(void *context)
     struct tunnel_request *request = context;
     scope(channel_close) struct channel client = {.fd = request->fd};
 
-    serve_tunnel(request->proxy, &client);
+    if (owner_is_peer(client.fd))
+        serve_tunnel(request->proxy, &client);
     free(request);
     return NULL;
 }

@@ -7,8 +7,6 @@
  */
 #pragma once
 
-#include <stdbool.h>
-
 #include "server/net/tls/authority.h"
 
 struct aws_proxy {
@@ -16,13 +14,10 @@ struct aws_proxy {
     const struct authority *authority;
 };
 
-/* Return whether connections to this host go to the lab. */
-bool aws_proxy_is_aws_host(const char *host);
-
-/* Return a NO_PROXY list without the entries that may exempt such a host. The caller frees the
- * result. */
+/* Return a NO_PROXY list without the entries that may exempt one of those hosts. The caller frees
+ * the result. */
 char *aws_proxy_exemptions(const char *list);
 
-/* Serve the connections to a listening socket, each on its own thread. Borrows `proxy` for as long
- * as the process runs. Returns only on an error. */
+/* Serve this user's connections to a listening socket, each on its own thread. Borrows `proxy` for
+ * as long as the process runs. Returns only on an error. */
 int aws_proxy_serve(const struct aws_proxy *proxy, int listener);

@@ -15,8 +15,6 @@
 #include "server/worker/spec/aws_data.h"
 #include "storage/files/file.h"
 
-#define CLIENT_AUTHORITY_KEY "/clients/authority.key"
-
 /* Write LAB_DIR/NAME, and create its directories. Several shells may do so at once. */
 static int write_client_file(const char *lab_dir, const char *name, const char *text, mode_t mode)
 {

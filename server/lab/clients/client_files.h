@@ -18,6 +18,7 @@
 #define CLIENT_TASK_DATA_DIR "/clients/task-data"
 #define CLIENT_BIN_DIR       "/clients/bin"
 #define CLIENT_AUTHORITY     "/clients/authority.pem"
+#define CLIENT_AUTHORITY_KEY "/clients/authority.key"
 
 /* Create or update the files. */
 int client_files_write(const char *lab_dir, const struct layout_options *lab);

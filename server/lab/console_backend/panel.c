@@ -15,6 +15,7 @@
 #include "server/lab/console_backend/live_timeline.h"
 #include "server/lab/control.h"
 #include "server/lab/faults/fault.h"
+#include "server/net/owner.h"
 
 enum {
     BACKLOG = 16,
@@ -143,8 +144,11 @@ static enum MHD_Result route(const struct panel *panel, struct MHD_Connection *c
 {
     const char *origin = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, "Origin");
     handler handle = handler_of(path);
+    int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
     json_t *request, *response_json;
 
+    if (!owner_is_peer(fd))
+        return respond(connection, MHD_HTTP_FORBIDDEN, NULL, refusal(OWNER_REFUSAL));
     if (!panel_allows_origin(panel->layout, origin))
         return respond(connection, MHD_HTTP_FORBIDDEN, NULL,
                        refusal("only the lab's console may use this port: open /console at the "

@@ -56,14 +56,13 @@ static char *inherited(const char *name)
     return mem_format("%s=%s", name, value ? value : "");
 }
 
-static int spawn_moto(const struct moto *moto, uint16_t port, pid_t *out_pid)
+static int spawn_moto(const struct moto *moto, pid_t *out_pid)
 {
     /* With these, pyenv and `pip install --user` find their Python and its packages. */
     scope(text_free) char *path = inherited("PATH"), *home = inherited("HOME"),
                           *version = inherited("PYENV_VERSION");
     scope(text_free) char *account = mem_format("MOTO_ACCOUNT_ID=%s", moto->account);
-    scope(text_free) char *number = mem_format("%u", port);
-    const char *const argv[] = {moto->program, "-H", "127.0.0.1", "-p", number, NULL};
+    const char *const argv[] = {moto->program, "-H", ("unix://" ON_DEMAND_SOCKET), NULL};
     const char *const variables[] = {
         path,
         home,
@@ -80,18 +79,16 @@ static int spawn_moto(const struct moto *moto, uint16_t port, pid_t *out_pid)
         NULL,
     };
 
-    return err_up(on_demand_spawn(moto->dir, "moto", argv, variables, out_pid));
+    return err_up(on_demand_spawn(moto->server, argv, variables, out_pid));
 }
 
-static int start(void *owner, uint16_t *out_port, pid_t *out_pid)
+static int start(void *owner, pid_t *out_pid)
 {
     const struct moto *moto = owner;
     int r = write_adapter(moto->dir);
 
     if (r == 0)
-        r = on_demand_find_ports(out_port, 1);
-    if (r == 0)
-        r = spawn_moto(moto, *out_port, out_pid);
+        r = spawn_moto(moto, out_pid);
     if (r == 0)
         log_info("lab.moto_started pid=%d", (int)*out_pid);
     return err_up(r);
@@ -116,8 +113,9 @@ int moto_open(uv_loop_t *loop, const char *dir, const char *account, struct moto
         return err_new(-errno);
     moto = mem_new(struct moto);
     *moto = (struct moto){.dir = dir, .account = account};
-    r = on_demand_open(loop, &(struct on_demand_options){"CAIS_LAB_MOTO", start, on_failed, moto},
-                       &moto->server);
+    r = on_demand_open(
+        loop, &(struct on_demand_options){dir, "moto", "CAIS_LAB_MOTO", start, on_failed, moto},
+        &moto->server);
     if (r < 0) {
         free(moto);
         return err_up(r);

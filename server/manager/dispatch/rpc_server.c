@@ -439,6 +439,7 @@ static int open_grpc(struct rpc_server *server)
     const struct rpc_server_config *config = &server->config;
     struct grpc_server_config grpc = {.listen = config->listen,
                                       .socket = config->socket,
+                                      .is_for_owner = config->is_for_owner,
                                       .called = on_call,
                                       .tunnelled = on_tunnel,
                                       .on_backlog = on_backlog,

@@ -23,6 +23,7 @@ struct rpc_server_config {
     struct core *core;
     const struct sockaddr_storage *listen; /* Copied. For port 0, see rpc_server_port(). */
     int socket;                            /* As in listener_config. */
+    bool is_for_owner;                     /* Likewise. */
 
     /* This manager's TLS files; copied. If NULL, there is no TLS and workers are not
      * authenticated. */

@@ -20,7 +20,9 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/http_internal.h"
+#include "server/model/network/aws_hosts.h"
 #include "server/net/address.h"
+#include "server/net/owner.h"
 #include "server/sigv4/signature.h"
 #include "server/system/log.h"
 
@@ -408,15 +410,46 @@ bool connection_is_private(struct MHD_Connection *connection)
     return is_tls(connection) || (from && address_is_loopback(from->client_addr));
 }
 
+/* Return a Host header without its port. The caller frees the result. */
+static char *name_of_host(const char *host)
+{
+    return mem_format("%.*s", (int)strcspn(host, ":"), host);
+}
+
 /* Return whether the Host header is a DNS name, which its owner could point anywhere. */
 static bool is_dns_name(const char *host)
 {
-    scope(text_free) char *name = mem_format("%.*s", (int)strcspn(host, ":"), host);
+    scope(text_free) char *name = name_of_host(host);
     const char *dot = strrchr(name, '.');
     struct in_addr address;
 
     return *name != '[' && inet_pton(AF_INET, name, &address) != 1 &&
            strcasecmp(dot ? dot + 1 : name, "localhost") != 0;
+}
+
+/* Return whether a web site can have this name. `cais lab proxy` passes AWS's names on, and
+ * containers call each other by a single label or a name in .internal. */
+static bool may_name_site(const char *host)
+{
+    scope(text_free) char *name = name_of_host(host);
+
+    return is_dns_name(host) && strchr(name, '.') && !text_ends_with(name, ".internal") &&
+           !aws_host_is_api(name);
+}
+
+const char *lab_refusal(const struct http_exchange *exchange)
+{
+    const char *host = exchange_header(exchange, MHD_HTTP_HEADER_HOST);
+    struct MHD_Connection *connection = exchange->connection;
+
+    if (!exchange->api->config.lab_panel || exchange->from_task)
+        return NULL;
+    if (!owner_is_peer(
+            MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd))
+        return OWNER_REFUSAL;
+    if (host && may_name_site(host) && !is_tls(connection))
+        return "A lab must be reached by IP address, as localhost, or over HTTPS.";
+    return NULL;
 }
 
 /* A site can point its own name at this address (DNS rebinding), and its pages may then send any

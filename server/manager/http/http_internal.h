@@ -241,6 +241,9 @@ bool is_for_other_service(const struct http_exchange *exchange);
 const char *exchange_authorization(const struct http_exchange *exchange);
 /* Return whether the connection may carry secrets: it has TLS, or is local. */
 bool connection_is_private(struct MHD_Connection *connection);
+/* Return why a lab serves nothing to this request, or NULL: it comes from another user, or may come
+ * from a web page (DNS rebinding). */
+const char *lab_refusal(const struct http_exchange *exchange);
 /* Authenticate the request. Return NULL, or a problem that the caller frees. *out_session gets the
  * session, if any; the caller frees it even if there is a problem. `out_key` (may be NULL) gets the
  * signing key, and is untouched when any key is accepted. */

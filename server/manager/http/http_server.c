@@ -520,9 +520,12 @@ static enum MHD_Result route(struct http_exchange *exchange, const char *url, co
 static enum MHD_Result begin(struct http_exchange *exchange, const char *method)
 {
     const char *query = strchr(exchange_uri(exchange), '?');
+    const char *refusal = lab_refusal(exchange);
     enum MHD_Result result = MHD_YES;
 
     exchange->method = method;
+    if (refusal)
+        return answer_http(exchange, MHD_HTTP_FORBIDDEN, "AccessDeniedException", refusal, NULL);
     if (!exchange_admit_headers(exchange))
         return answer_quarantined(exchange);
     if (query)

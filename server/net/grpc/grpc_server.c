@@ -186,6 +186,7 @@ int grpc_server_open(uv_loop_t *loop, const struct grpc_server_config *config,
     struct grpc_server *server = mem_new(struct grpc_server);
     struct listener_config listen = {.at = config->listen,
                                      .socket = config->socket,
+                                     .is_for_owner = config->is_for_owner,
                                      .tls = config->tls,
                                      .is_rpc = true,
                                      .connections_max = config->connections_max,

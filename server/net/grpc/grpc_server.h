@@ -26,6 +26,7 @@ struct stream;
 struct grpc_server_config {
     const struct sockaddr_storage *listen; /* Copied. For port 0, see grpc_server_port(). */
     int socket;                            /* As in listener_config. */
+    bool is_for_owner;                     /* Likewise. */
     struct tls_identity *tls;              /* As in listener_config; the protocol is TLS_RPC. */
     unsigned connections_max;              /* 0 means LIMIT_RPC_CONNECTIONS. */
     uint64_t keepalive_ms;                 /* 0 means GRPC_SERVER_KEEPALIVE_MS. */

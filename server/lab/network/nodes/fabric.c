@@ -20,6 +20,7 @@
 #include "server/lab/network/nodes/loop_thread.h"
 #include "server/lab/network/nodes/probe_ports.h"
 #include "server/lab/network/nodes/relay.h"
+#include "server/net/owner.h"
 #include "server/system/log.h"
 #include "server/system/low_latency.h"
 
@@ -199,7 +200,8 @@ static void on_accepted(void *owner, int fd, const struct sockaddr_in *from)
     char text[INET_ADDRSTRLEN];
     size_t caller;
 
-    if (layout_find_address(listener->fabric->layout, from->sin_addr, &caller) == 0) {
+    if (layout_find_address(listener->fabric->layout, from->sin_addr, &caller) == 0 &&
+        owner_is_peer(fd)) {
         start_relay(listener, fd, caller);
         return;
     }

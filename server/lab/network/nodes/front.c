@@ -16,6 +16,7 @@
 #include "server/base/must.h"
 #include "server/lab/network/nodes/acceptor.h"
 #include "server/lab/network/nodes/relay.h"
+#include "server/net/owner.h"
 #include "server/system/log.h"
 
 enum {
@@ -25,7 +26,7 @@ enum {
     TICK_STALLED_MS = 15,
     STALLED_FROM_MS = 90,
     STALLED_UNTIL_MS = 400,
-    LEAVE_MS = 500, /* Time for a client to read the 503. */
+    LEAVE_MS = 500, /* Time for a client to read an error. */
     /* A manager that knows no leader for this long, while another one leads, counts as cut off. */
     CUT_OFF_MS = 1500,
     WAITING_MAX = 4096,
@@ -203,17 +204,18 @@ static bool drain(int fd)
     return n == 0 || (errno != EAGAIN && errno != EINTR);
 }
 
-static void send_unavailable(struct client *client)
+static void send_error(struct client *client, const char *status, const char *type,
+                       const char *message)
 {
-    static const char body[] =
-        "{\"__type\":\"ServerException\",\"message\":\"No manager of the lab is able to serve.\"}";
+    scope(text_free) char *body =
+        mem_format("{\"__type\":\"%s\",\"message\":\"%s\"}", type, message);
     char text[512];
     int len = snprintf(text, sizeof text,
-                       "HTTP/1.1 503 Service Unavailable\r\n"
+                       "HTTP/1.1 %s\r\n"
                        "Content-Type: application/x-amz-json-1.1\r\n"
                        "Connection: close\r\n"
                        "Content-Length: %zu\r\n\r\n%s",
-                       sizeof body - 1, body);
+                       status, strlen(body), body);
 
     must(len < (int)sizeof text);
     drain(client->fd);
@@ -243,7 +245,8 @@ static void service_client(struct client *client, int leader)
     if (other != FRONT_NONE)
         start_relay(client, (size_t)other);
     else
-        send_unavailable(client);
+        send_error(client, "503 Service Unavailable", "ServerException",
+                   "No manager of the lab is able to serve.");
 }
 
 static void service_held_clients(struct front *front)
@@ -271,7 +274,10 @@ static void accepted(void *owner, int fd, const struct sockaddr_in *from)
     list_append(&front->held, &client->link);
     front->held_count++;
     client_requested(client);
-    service_client(client, front_leader(front));
+    if (owner_is_peer(fd))
+        service_client(client, front_leader(front));
+    else
+        send_error(client, "403 Forbidden", "AccessDeniedException", OWNER_REFUSAL);
 }
 
 enum { IDLE = 1, BUSY = 2 };

@@ -1,9 +1,10 @@
 /*
  * The lab's client endpoint, which stays the same across failovers.
  *
- * It relays each connection to the leader. If there is no leader, a client waits for as long as a
- * failover should take. Then any responding manager gets the connection, or if there is none, the
- * client gets a 503 with a ServerException, which every SDK retries.
+ * It relays each connection of the lab's owner (server/net/owner.h) to the leader. If there is no
+ * leader, a client waits for as long as a failover should take. Then any responding manager gets
+ * the connection, or if there is none, the client gets a 503 with a ServerException, which every
+ * SDK retries.
  *
  * Connections to a dead manager are reset immediately, and those to an unresponsive one within
  * about a second. A manager that knows no leader although there is one is cut off; it loses its
