@@ -14,13 +14,11 @@
 #include "server/base/number.h"
 #include "server/cli/find_manager.h"
 #include "server/manager/manager_options.h"
-#include "server/model/task/host_access.h"
 #include "server/net/address.h"
 #include "server/setup/files.h"
 #include "server/system/settings.h"
 #include "server/system/systemd.h"
 #include "server/worker/balancer/balancer.h"
-#include "server/worker/oci/oci.h"
 #include "storage/files/file.h"
 
 /* ---- this machine */
@@ -181,7 +179,6 @@ static char *add_worker_defaults(const struct setup_request *request, struct con
     scope(config_file_free) struct config_file *manager = setup_local_manager();
     scope(text_free) char *local = setup_manager_address(manager, "rpc-port", SETUP_RPC_PORT);
     scope(text_free) char *no_balancer = balancer_impaired();
-    const char *programs[OCI_PROGRAMS];
     char *problem;
 
     set_default(file, "zone", config_file_get(manager, "zone"));
@@ -189,7 +186,7 @@ static char *add_worker_defaults(const struct setup_request *request, struct con
     problem = add_worker_address(file);
     if (problem)
         return problem;
-    set_default(file, "runtime", oci_find(programs) > 0 ? "runc" : "process");
+    set_default(file, "runtime", "runc");
     if (!request->no_balancer && !no_balancer && !strchr(config_file_get(file, "address"), ':'))
         set_default(file, "balancer", config_file_get(file, "address"));
     return NULL;
@@ -211,14 +208,4 @@ char *setup_add_defaults(const struct setup_request *request, struct config_file
     if (!request->plain && systemd_has_booted())
         set_default(file, "reboot-command", "systemctl reboot");
     return problem;
-}
-
-void setup_confine_tasks(struct config_file *file)
-{
-    const char *runtime = config_file_get(file, "runtime");
-
-    if (!runtime || strcmp(runtime, "runc") != 0)
-        return;
-    for (enum host_kind kind = 0; kind < HOST_KINDS; kind++)
-        set_default(file, host_access_setting(kind), "none");
 }

@@ -13,10 +13,6 @@ enum { SETUP_API_PORT = 4510, SETUP_RPC_PORT = 4511 };
  * caller frees. */
 char *setup_add_defaults(const struct setup_request *request, struct config_file *file);
 
-/* For a new worker that runs containers: deny tasks all host access that `file` does not explicitly
- * allow. */
-void setup_confine_tasks(struct config_file *file);
-
 /* Return HOST:PORT, appending `port` unless `host` already has one. HOST may be an IPv6 address.
  * The caller frees the result. */
 char *setup_with_port(const char *host, unsigned port);

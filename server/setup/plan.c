@@ -290,10 +290,7 @@ static char *plan_settings(struct setup_plan *plan, const struct setup_request *
         return problem;
     /* Add no defaults to an existing member's file: the operator may have removed those settings on
      * purpose. */
-    problem = plan->is_new || !plan->old_dir ? setup_add_defaults(request, plan->file) : NULL;
-    if (plan->is_new && request->role == TOKEN_WORKER)
-        setup_confine_tasks(plan->file);
-    return problem;
+    return plan->is_new || !plan->old_dir ? setup_add_defaults(request, plan->file) : NULL;
 }
 
 char *setup_plan_init(struct setup_plan *plan, const struct setup_request *request)

@@ -170,7 +170,7 @@ static void print_summary(const struct setup *setup, const char *state)
            state, setting(setup, "zone", "as before"),
            setting(setup, is_manager ? "bind" : "address", "as before"));
     if (!is_manager)
-        printf(", runtime %s", setting(setup, "runtime", "process"));
+        printf(", runtime %s", setting(setup, "runtime", "as before"));
     printf(".\nIts settings are in %s, and its state is in %s.\n%s\n", request->file,
            setup->plan.dir, how);
     if (access(SETTINGS_FILE, F_OK) == 0)

@@ -9,6 +9,7 @@
 #include "server/base/mem.h"
 #include "server/encryption/encryption.h"
 #include "server/encryption/key_change.h"
+#include "server/migrations/worker/kept_access.h"
 #include "server/migrations/worker/worker_directory.h"
 #include "server/model/task/provider.h"
 #include "server/model/task/quantity.h"
@@ -240,6 +241,7 @@ static int open_runtime(struct worker *worker, uv_loop_t *loop, const struct wor
         .gpus = quantity_of(config->resources, config->resource_count, "GPU"),
         .privileged = config->privileged,
         .host_policy = config->host_policy,
+        .process_user = config->process_user,
         .own_users = config->own_users,
         .cgroups = config->cgroups,
         .uses_private_files = encrypts(config),
@@ -320,6 +322,8 @@ static int open_parts(struct worker *worker, uv_loop_t *loop, const struct worke
 {
     int r = task_dir_init(config->dir);
 
+    if (r == 0 && config->kept_settings)
+        r = kept_access_save(config->dir, config->kept_settings);
     if (r == 0)
         r = store_open_sealed(config->dir, config->seed, config->encryption, &worker->store);
     if (r == 0)
@@ -582,6 +586,7 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
                                                .balancer = &worker->balancer,
                                                .file_systems = config->file_systems,
                                                .is_encrypted = encrypts(config),
+                                               .options = config->options,
                                                .accepts_faults = config->accepts_faults,
                                                .machine_state = machine_state,
                                                .is_task_active = is_task_active,

@@ -19,6 +19,7 @@ struct worker;
 
 enum { WORKER_REFUSED = 1 };
 
+struct worker_options;
 struct encryption; /* server/encryption/encryption.h */
 
 struct worker_config {
@@ -51,6 +52,9 @@ struct worker_config {
     const struct file_system_settings *file_systems; /* As in runtime_config. */
     const struct host_policy *host_policy;           /* As in runtime_config. */
     bool privileged;                                 /* Tasks may use privileged containers. */
+    const char *process_user;                        /* As in runtime_config. */
+    const char *kept_settings;                       /* For kept_access_save(); may be NULL. */
+    const struct worker_options *options;            /* As in remote_listener_config. */
     bool own_users; /* This and `cgroups` are as in runtime_config. */
     bool cgroups;
     uint64_t ended_log_bytes;      /* As in runtime_config. */

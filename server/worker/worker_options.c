@@ -28,6 +28,7 @@
 #include "server/net/tls/join_token.h"
 #include "server/system/settings.h"
 #include "server/worker/balancer/balancer.h"
+#include "server/worker/machine_access.h"
 #include "server/worker/network/connect/connect_proxy.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/loopback.h"
@@ -344,7 +345,7 @@ static void restrict_host(struct argp_state *state, struct worker_options *out, 
     fail_on_problem(state, flag, problem);
     if (!out->host_policy.restricts[kind])
         return;
-    if (is_either(out->runtime, "process", "mixed"))
+    if (strcmp(out->runtime, "process") == 0)
         fail_on_problem(
             state, flag,
             "plain processes cannot be confined: use --runtime runc, or set this to all");
@@ -397,7 +398,8 @@ static void check_containers(struct argp_state *state, struct worker_options *ou
 
     if (geteuid() != 0)
         settings_error(state, "--runtime: containers need a worker that runs as root, at least "
-                              "within deploy/rootless (docs/reference/containers.md)");
+                              "within deploy/rootless; --runtime process runs tasks without "
+                              "containers (docs/reference/containers.md)");
     if (!out->cgroups)
         settings_error(state, "--runtime: containers need control groups (--cgroup auto)");
     if (out->oci && (*out->oci != '/' || access(out->oci, X_OK) < 0))
@@ -405,7 +407,8 @@ static void check_containers(struct argp_state *state, struct worker_options *ou
     if (!out->oci && oci_find(installed) > 0)
         out->oci = mem_string(installed[0]);
     if (!out->oci)
-        settings_error(state, "--runtime: neither crun nor runc is installed");
+        settings_error(state, "--runtime: neither crun nor runc is installed; --runtime process "
+                              "runs tasks without containers");
     if (!network_offers(ECS__NETWORK_MODE__VALUE__awsvpc, &reason))
         settings_error(state, "--runtime: %s", reason);
     count_addresses(state, out);
@@ -585,8 +588,12 @@ const struct flag worker_flags[] = {
     {"runtime", "process|runc|mixed|hollow",
      "process: run tasks as processes; runc: as containers (with crun or runc, as root); mixed: as "
      "containers, except those without an image; hollow: only simulate tasks, for scale tests "
-     "[process]",
+     "[runc]",
      FIELD(runtime), .letter = 'r'},
+    {"process-user", "USER",
+     "with --runtime process or mixed: the user who runs plain processes; only with root may a "
+     "task choose its user [nobody, if the worker runs as root]",
+     FIELD(process_user)},
     {"oci-runtime", "PROGRAM",
      "with --runtime runc: absolute path of the program that starts containers [crun, or else "
      "runc]",
@@ -613,17 +620,17 @@ const struct flag worker_flags[] = {
      FIELD(privileged)},
     {"allow-host-paths", "PATH[:ro],…",
      "with --runtime runc: host paths (including everything below them) that tasks may mount as "
-     "volumes, or none [all]",
+     "volumes, or all [none]",
      FIELD(allow[HOST_PATH])},
     {"allow-host-namespaces", "NAME,…",
      "with --runtime runc: which of the network, pid and ipc namespaces tasks may share with the "
-     "host, or none [all]",
+     "host, or all [none]",
      FIELD(allow[HOST_NAMESPACE])},
     {"allow-devices", "PATH,…",
-     "with --runtime runc: devices, or directories in /dev, that tasks may use, or none [all]",
+     "with --runtime runc: devices, or directories in /dev, that tasks may use, or all [none]",
      FIELD(allow[HOST_DEVICE])},
     {"allow-capabilities", "NAME,…",
-     "with --runtime runc: capabilities that tasks may add to Docker's default 14, or none [all]",
+     "with --runtime runc: capabilities that tasks may add to Docker's default 14, or all [none]",
      FIELD(allow[HOST_CAPABILITY])},
     {"user-namespaces", "auto|off",
      "with --runtime runc: run containers in user namespaces if available, so that root in a "
@@ -737,6 +744,7 @@ static void on_end(struct argp_state *state)
 {
     struct worker_options *out = state->input;
 
+    settings_refuse(state, machine_access_set_defaults(out));
     check(state, out);
     settings_refuse(state, proxy_options_check(&out->proxy));
     add_groups(state, out);
@@ -775,7 +783,6 @@ void worker_options_parse(int argc, char **argv, struct worker_options *out)
 
     *out = (struct worker_options){
         .cluster = "default",
-        .runtime = "process",
         .capacity_provider = "",
         .reboot_command = "",
         .shutdown_timeout_s = SHUTDOWN_TIMEOUT_S,
@@ -802,6 +809,9 @@ void worker_options_fini(struct worker_options *out)
     quantities_free(out->resources, out->resource_count);
     file_system_settings_fini(&out->file_systems);
     host_policy_fini(&out->host_policy);
+    buffer_fini(&out->kept_settings);
+    for (size_t i = 0; i < out->kept_count; i++)
+        free(out->kept_values[i]);
     free(out->oci);
     free(out->filter_impairment);
     buffer_fini(&out->dropped_attributes);

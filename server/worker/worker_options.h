@@ -29,9 +29,10 @@ struct worker_options {
     const char *token; /* Join token, or NULL. */
     const char *token_file;
     const char *runtime;
-    char *oci;           /* With --runtime runc: the OCI runtime. */
-    bool is_oci_fixed;   /* --oci-runtime was given. */
-    const char *secrets; /* This and `environment_files` are directories, or NULL. */
+    const char *process_user; /* As in spec_source. */
+    char *oci;                /* With --runtime runc: the OCI runtime. */
+    bool is_oci_fixed;        /* --oci-runtime was given. */
+    const char *secrets;      /* This and `environment_files` are directories, or NULL. */
     const char *environment_files;
     int64_t shutdown_timeout_s;
     const char *reboot_command;    /* "" for none. */
@@ -60,8 +61,12 @@ struct worker_options {
     size_t attribute_count;
     struct buffer dropped_attributes; /* The built-in ones that did not fit, with commas. */
     struct file_system_settings file_systems;
-    const char *allow[HOST_KINDS]; /* Values of the --allow-... flags; NULL if not given. */
+    const char *allow[HOST_KINDS]; /* Values of the --allow-... flags; NULL for all. */
     struct host_policy host_policy;
+    /* The settings that apply because an upgrade has kept them, as lines, and their values. */
+    struct buffer kept_settings;
+    char *kept_values[HOST_KINDS + 2];
+    size_t kept_count;
     struct image_options images;
     struct proxy_options proxy;
     struct disk_options disk;

@@ -89,11 +89,13 @@ class Managers:
         self.start(name, *self.first_words(others.get("called", name), zone), "--join",
                    f"{self.host(at)}:{self.port + 2}", *(token or ["--token-file", self.token_file()]))
 
-    def worker(self, name, *more):
+    def worker(self, name, *more, runtime=("--runtime", "hollow")):
         """Start or restart a worker, which by default runs nothing."""
+        if runtime and "process" in more and os.geteuid() == 0 and self.programs.get(name, harness.CAIS) == harness.CAIS:
+            more = (*more, "--process-user", "root")  # No other user can enter a test's directory.
         words = [str(self.programs.get(name, harness.CAIS)), "worker", "--dir", str(self.path / name), "--name", name, "--zone", "a", "--address",
                  self.host(name), "--managers", ",".join(f"{self.host(each)}:{self.port + 1}" for each in ("m1", "m2", "m3")),
-                 "--runtime", "hollow", *map(str, more)]
+                 *runtime, *map(str, more)]
         with open(self.path / f"{name}.log", "ab") as log:
             self.workers[name] = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", *words], stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,

@@ -222,7 +222,7 @@ def test_a_worker_that_restarted_without_its_gpu_gets_it_back(shop):
     shop.restart("--runtime", "process", "--resource", "GPU=1")
     shop.define(resourceRequirements=[{"type": "GPU", "value": "1"}], mode="bridge")
     shop.run_during_restart("--runtime", "process")
-    shop.terminal.follow("has none (cais worker --resource GPU=COUNT", COUNT=1, more="--runtime process", on=shop.starter)
+    shop.terminal.follow("has none (cais worker --resource GPU=COUNT", COUNT=1, more="--runtime process --process-user root", on=shop.starter)
     assert shop.run() == 0
 
 

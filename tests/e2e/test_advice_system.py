@@ -92,7 +92,7 @@ def test_a_kernel_without_wireguard(b, on_b):
 
 def test_a_running_worker_loses_skopeo(site, b, on_b, operator):
     image = container_images.make_image(site.path / "image")
-    site.workers(b)
+    site.workers(b, more=("--allow-host-namespaces", "network"))
     b.remove("skopeo")
     operator.watch("doctor")
     operator.follow("and is needed to fetch images: apt-get install skopeo", on=on_b)

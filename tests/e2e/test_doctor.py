@@ -251,7 +251,7 @@ def test_faults_of_a_machine_and_of_listeners(cluster):
         squatter = socket.create_server((e.address, 443))
     with squatter:
         e.daemon("e", "prlimit", "--nofile=3000", *clock_ahead(300), harness.CAIS, "worker", "--dir", "/run/small/e", "--name", "d", "--zone", "e",
-                 "--address", e.address, "--balancer", f"{e.address}+192.168.1.99", "--token-file", path / "m1" / "worker.token",
+                 "--runtime", "process", "--address", e.address, "--balancer", f"{e.address}+192.168.1.99", "--token-file", path / "m1" / "worker.token",
                  "--managers", f"{cluster.a.address}:{machines.RPC_PORT}")
         cluster.reports(r"\Aworker d does not answer\.\n",
                         *(rf"^Consequences:\n(.+\n)*problem \[{each}" for each in (

@@ -34,7 +34,8 @@ def site(tmp_path_factory):
         for machine in (a, b, c):
             machine.run("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=1")
         site.managers(a)
-        site.workers(a, b, c)
+        site.workers(a, b)
+        site.workers(c, more=("--allow-host-namespaces", "network"))
         container = {"name": "idle", "image": image, "memory": 64, "command": ["sleep", "1000"], "stopTimeout": 2}
         for family, mode, ports in (("own", "awsvpc", []), ("bridged", "bridge", [{"containerPort": 80, "hostPort": 8080}]), ("host", "host", [])):
             site.client().register_task_definition(family=family, networkMode=mode, containerDefinitions=[

@@ -72,15 +72,19 @@ def test_no_token_is_left_and_no_second_cluster_can_begin(site):
         assert not any(re.search("token|bootstrap|join", each.read_text()) for each in files)
 
 
-def test_a_new_worker_is_strict_and_an_existing_one_keeps_its_settings(site):
-    b = site.machines["b"]
-    file = b.file("/etc/cais/worker.conf")
-    strict = file.read_text()
-    assert re.findall(r"^allow-(\S+) = none$", strict, re.M) == ["host-paths", "host-namespaces", "devices", "capabilities"]
-    file.write_text(re.sub(r"allow-.*\n", "", strict))
-    assert "is set up already" in shell(b, "cais setup worker").stdout
-    assert "allow-" not in file.read_text()
-    file.write_text(strict)
+def test_a_new_worker_allows_nothing_of_its_machine(site):
+    settings = site.machines["b"].file("/etc/cais/worker.conf").read_text()
+    assert "runtime = runc" in settings and "allow-" not in settings
+    assert "allow-" not in shell(site.machines["b"], "cais doctor --production", check=False).stdout
+
+
+def test_a_machine_without_a_container_runtime_gets_no_worker(site):
+    d = site.machines["d"]
+    before = traces(d)
+    hide = 'for each in $(which crun runc); do mount --bind /etc/passwd $each; done'
+    said = refusal(d, f"unshare --mount sh -c '{hide}; cais setup worker --join 192.168.1.11 --token {token(site, 'worker')}'")
+    assert "neither crun nor runc is installed" in said and "--runtime process" in said
+    assert traces(d) == before
 
 
 def test_a_manager_raises_its_limit_of_open_files(site):

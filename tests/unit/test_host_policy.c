@@ -50,11 +50,11 @@ static void parse(const char *runtime, const char *flag, const char *value)
 
 TEST(built_in_attributes_that_do_not_fit_are_named)
 {
-    enum { FIXED = 7, OWN = LIMIT_ATTRIBUTES - 3 };
+    enum { FIXED = 8, OWN = LIMIT_ATTRIBUTES - 3 };
     char texts[OWN][32];
-    char *words[FIXED + OWN + 1] = {"worker",       "--config=/dev/null", "--dir=/d",
-                                    "--name=w",     "--zone=z",           "--managers=127.0.0.1:1",
-                                    "--address=::1"};
+    char *words[FIXED + OWN + 1] = {"worker",        "--config=/dev/null", "--dir=/d",
+                                    "--name=w",      "--zone=z",           "--managers=127.0.0.1:1",
+                                    "--address=::1", "--runtime=process"};
 
     for (int i = 0; i < OWN; i++) {
         snprintf(texts[i], sizeof texts[i], "--attribute=a%d=b", i);
@@ -201,6 +201,8 @@ TEST(a_volume_is_opened_from_the_outermost_path_that_allows_it)
 static const char *const refused[][3] = {
     {"--runtime=process", "--allow-host-paths", "none"},
     {"--runtime=process", "--allow-capabilities", "NET_ADMIN"},
+    {"--runtime=process", "--process-user", "no-such-user"},
+    {"--runtime=hollow", "--process-user", "nobody"},
     {"--runtime=hollow", "--allow-host-paths", ""},
     {"--runtime=hollow", "--allow-host-paths", "srv"},
     {"--runtime=hollow", "--allow-host-paths", "/srv,"},

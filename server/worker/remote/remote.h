@@ -18,6 +18,8 @@ struct remote_listener;
 struct oci_choice;
 struct file_system_settings;
 
+struct worker_options;
+
 struct remote_listener_config {
     struct manager_link *link; /* All fields are borrowed until remote_listener_close(). */
     const char *dir;           /* Absolute path of the worker's directory. */
@@ -26,6 +28,7 @@ struct remote_listener_config {
     struct balancer *const *balancer; /* Where the worker keeps its node, if any. May be NULL. */
     const struct file_system_settings *file_systems; /* May be NULL. */
     bool is_encrypted, accepts_faults;               /* For `cais doctor`. */
+    const struct worker_options *options;            /* Likewise. May be NULL. */
     struct machine_state (*machine_state)(void *context);
     /* Whether the task is assigned to this worker and has not stopped. May be NULL. */
     bool (*is_task_active)(void *context, const char *task_id);

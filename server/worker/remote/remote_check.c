@@ -7,6 +7,7 @@
 #include "server/system/clock.h"
 #include "server/worker/balancer/balancer.h"
 #include "server/worker/check.h"
+#include "server/worker/machine_access.h"
 #include "server/worker/oci/oci_choice.h"
 #include "server/worker/remote/remote.h"
 #include "server/worker/volumes/pool_check.h"
@@ -130,6 +131,8 @@ void remote_handle_check(uv_loop_t *loop, const struct remote_listener_config *c
     if (check_job->is_for_doctor)
         inspect_production(check_job->inspection, "worker", config->is_encrypted,
                            config->accepts_faults);
+    if (check_job->is_for_doctor && config->options)
+        machine_access_inspect(config->options, check_job->inspection);
     if (check_job->is_for_doctor && check_job->serves_balancers)
         balancer_inspect(*config->balancer, check_job->inspection);
     must_succeed(uv_queue_work(loop, &check_job->work, run_check, on_check_done));

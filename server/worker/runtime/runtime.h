@@ -113,6 +113,7 @@ struct runtime_config {
     const char *watchdog; /* The device that backs up leases (lease/watchdog.h); NULL: none. */
     const struct file_system_settings *file_systems; /* Borrowed until close; NULL: none. */
     const struct host_policy *host_policy; /* Borrowed until close; NULL: everything is allowed. */
+    const char *process_user;              /* As in spec_source. Borrowed until close. */
     const char *oci; /* The OCI runtime, an absolute path. NULL: tasks are plain processes. */
     bool mixed;      /* Tasks that name no image are plain processes (plain_task.h). */
     bool privileged; /* Allow privileged containers. */

@@ -464,6 +464,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
     process->watchdog = mem_string(config->watchdog);
     process->file_systems = config->file_systems;
     process->host_policy = config->host_policy;
+    process->process_user = config->process_user;
     process->gpus = config->gpus;
     process->oci = mem_string(config->oci);
     process->mixed = config->mixed;

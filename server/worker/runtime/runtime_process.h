@@ -20,6 +20,7 @@ struct process_runtime {
     bool fargate, in_lab, privileged, own_users, uses_private_files;
     const struct file_system_settings *file_systems;
     const struct host_policy *host_policy;
+    const char *process_user;
     uint32_t gpus;
     struct cgroup_base cgroups; /* If it has no directories, tasks get no cgroups. */
     struct rng rng;

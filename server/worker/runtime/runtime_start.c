@@ -305,7 +305,7 @@ void process_start_now(struct runtime *runtime, const Worker__Assignment *assign
         .file_systems = process->file_systems,
         .runtime = process_oci(process, definition),
         .privileged = process->privileged,
-        .host_policy = process->host_policy,
+        .process_user = process->process_user,
         .own_users = process->own_users,
         .cgroup_path = process->cgroups.path,
         .memory_by_rlimit = !process->cgroups.dir_count,
@@ -322,6 +322,8 @@ void process_start_now(struct runtime *runtime, const Worker__Assignment *assign
                assignment->aws_start->problem);
         return;
     }
+    if (spec_source.runtime) /* Only its user confines a plain process. */
+        spec_source.host_policy = process->host_policy;
     if (!spec_source.runtime && task_has_address(definition) &&
         loopback_contains(process->address)) {
         if (!*assignment->member_name ||

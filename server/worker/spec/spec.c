@@ -323,6 +323,24 @@ static char *user_find(const char *text, Supervise__User **out)
     return NULL;
 }
 
+/* Another user or group, such as `docker`, may be as good as root. */
+static char *set_process_user(const char *allowed, const char *requested, Supervise__Container *out)
+{
+    bool is_requested = requested && *requested;
+    Supervise__User only = SUPERVISE__USER__INIT;
+    char *problem;
+
+    if (!is_requested && !allowed)
+        return NULL;
+    problem = user_find(is_requested ? requested : allowed, &out->user);
+    if (problem || !allowed ||
+        (find_user(allowed, &only) && only.uid == out->user->uid && only.gid == out->user->gid))
+        return problem;
+    return mem_format(
+        "user %s: this worker's process-user is %s, and it runs plain processes as no other user",
+        is_requested ? requested : allowed, allowed);
+}
+
 /* Labels may have any text, but a name with a line break would add lines to /etc/hosts. */
 static char *sole_hostname(const Ecs__ContainerDefinition *definition)
 {
@@ -348,8 +366,8 @@ static char *set_container(const struct spec_source *spec_source, Supervise__Con
     problem = set_bindings(spec_source, out, definition);
     if (!problem)
         problem = set_gpus(spec_source, out, definition);
-    if (!problem && !spec_source->runtime && definition->user && *definition->user)
-        problem = user_find(definition->user, &out->user);
+    if (!problem && !spec_source->runtime)
+        problem = set_process_user(spec_source->process_user, definition->user, out);
     if (problem)
         return problem;
     spec_health(out, definition);

@@ -46,6 +46,8 @@ struct spec_source {
     const char *cgroup_path;               /* With a runtime: the parent of tasks' groups. */
     bool privileged;                       /* Allow privileged containers. */
     const struct host_policy *host_policy; /* NULL: everything is allowed. */
+    /* The only user who may run plain processes. NULL: the definition's, or else the worker's. */
+    const char *process_user;
     bool own_users; /* Containers can have their own user ids (task_users.h). */
 
     /* There is no control group, so limit memory with RLIMIT_DATA. That applies to each process,

@@ -1,0 +1,153 @@
+#include "server/worker/machine_access.h"
+
+#include <pwd.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "server/base/mem.h"
+#include "server/base/text.h"
+#include "server/machine_checks/inspect.h"
+#include "server/migrations/worker/kept_access.h"
+#include "server/worker/runtime/task_dir.h"
+#include "server/worker/worker_options.h"
+
+static bool has_containers(const struct worker_options *options)
+{
+    return text_in_list(options->runtime, (const char *const[]){"runc", "mixed", NULL});
+}
+
+static bool has_plain_processes(const struct worker_options *options)
+{
+    return text_in_list(options->runtime, (const char *const[]){"process", "mixed", NULL});
+}
+
+/* ---- defaults */
+
+static void default_to(struct worker_options *options, const char *setting, const char *value,
+                       const char **field)
+{
+    char *kept;
+
+    if (*field)
+        return;
+    kept = options->dir && !options->lab_power ? kept_access_value(options->dir, setting) : NULL;
+    *field = kept ? kept : value;
+    if (!kept)
+        return;
+    options->kept_values[options->kept_count++] = kept;
+    buffer_append_format(&options->kept_settings, "%s = %s\n", setting, kept);
+}
+
+/* Leaves NULL if plain processes run as the worker's own user. */
+static char *check_process_user(struct worker_options *options)
+{
+    const struct passwd *user = options->process_user ? getpwnam(options->process_user) : NULL;
+
+    if (!options->process_user)
+        return NULL;
+    if (!has_plain_processes(options))
+        return mem_string("--process-user: requires --runtime process or mixed");
+    if (!user)
+        return mem_format("--process-user: this machine has no user \"%s\"", options->process_user);
+    if (user->pw_uid == geteuid())
+        options->process_user = NULL;
+    else if (geteuid() != 0)
+        return mem_string("--process-user: only a worker that runs as root can change users");
+    return NULL;
+}
+
+char *machine_access_set_defaults(struct worker_options *options)
+{
+    const bool in_lab = options->lab_power != NULL;
+
+    default_to(options, "runtime", "runc", &options->runtime);
+    if (has_plain_processes(options) && geteuid() == 0)
+        default_to(options, "process-user", in_lab ? NULL : "nobody", &options->process_user);
+    for (enum host_kind kind = 0; kind < HOST_KINDS && has_containers(options); kind++)
+        default_to(options, host_access_setting(kind), in_lab ? "all" : "none",
+                   &options->allow[kind]);
+    return check_process_user(options);
+}
+
+/* ---- the doctor */
+
+/* Return whether `path` is the directory, or below it. */
+static bool is_at_or_below(const char *path, const char *dir)
+{
+    return strcmp(dir, "/") == 0 ||
+           (text_starts_with(path, dir) && (!path[strlen(dir)] || path[strlen(dir)] == '/'));
+}
+
+/* These are the well-known ways; no list can be complete. */
+static bool amounts_to_root(const struct host_item *item, const char *worker_dir)
+{
+    static const char *const capabilities[] = {"SYS_ADMIN", "SYS_MODULE", "SYS_RAWIO",
+                                               "DAC_READ_SEARCH", NULL};
+    const char *const paths[] = {
+        worker_dir, "/etc", "/root", "/dev", "/proc", "/run/docker.sock", "/var/run/docker.sock"};
+
+    if (item->kind == HOST_CAPABILITY)
+        return text_in_list(item->name, capabilities);
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        if (is_at_or_below(paths[i], item->name))
+            return true;
+    return item->kind == HOST_PATH && !item->read_only &&
+           (is_at_or_below(item->name, "/etc") || is_at_or_below(item->name, "/usr"));
+}
+
+static void report_setting(Operator__Inspection *inspection, const char *setting, const char *value)
+{
+    scope(text_free) char *text =
+        mem_format("its tasks can become root, because %s includes %s", setting, value);
+
+    inspect_report_flag(inspection, "worker", "access", setting, text);
+}
+
+static void inspect_containers(const struct worker_options *options,
+                               Operator__Inspection *inspection)
+{
+    const struct host_items *allowed = &options->host_policy.allowed;
+    scope(text_free) char *dir = task_dir_nearest(options->dir);
+
+    if (options->privileged)
+        inspect_report_flag(inspection, "worker", "access", "privileged",
+                            "its tasks can become root, because it runs privileged containers");
+    for (enum host_kind kind = 0; kind < HOST_KINDS; kind++)
+        if (!options->host_policy.restricts[kind])
+            report_setting(inspection, host_access_setting(kind), "all");
+    for (size_t i = 0; i < allowed->count; i++)
+        if (amounts_to_root(&allowed->items[i], dir))
+            report_setting(inspection, host_access_setting(allowed->items[i].kind),
+                           allowed->items[i].name);
+}
+
+static void inspect_kept(const struct worker_options *options, Operator__Inspection *inspection)
+{
+    scope(text_free) char *fix =
+        mem_format("Copy the settings that its services need to the worker's own, delete "
+                   "%s/" KEPT_ACCESS_FILE ", and restart the worker.",
+                   options->dir);
+    const char *line = options->kept_settings.len ? (const char *)options->kept_settings.base : "";
+
+    for (size_t i = 0; i < options->kept_count; i++, line = strchr(line, '\n') + 1)
+        inspection_add(inspection, &(struct finding_kind){SEVERITY_PROBLEM, "access", fix}, NULL,
+                       "an upgrade has kept the setting %.*s", (int)(strchr(line, '\n') - line),
+                       line);
+}
+
+void machine_access_inspect(const struct worker_options *options, Operator__Inspection *inspection)
+{
+    static const struct finding_kind as_worker = {
+        SEVERITY_RISK, "access",
+        "Run the worker as root, with containers or an unprivileged process-user "
+        "(docs/reference/containers.md)."};
+
+    if (options->lab_power) /* Its managers report that it is a lab. */
+        return;
+    inspect_kept(options, inspection);
+    if (has_containers(options))
+        inspect_containers(options, inspection);
+    if (has_plain_processes(options) && !options->process_user)
+        inspection_add_production(inspection, &as_worker, NULL, "it runs plain processes as %s",
+                                  geteuid() == 0 ? "root" : "its own user, who can read its key");
+}

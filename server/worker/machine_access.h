@@ -1,0 +1,19 @@
+/*
+ * What a worker's tasks may have of its machine: the defaults of the settings that decide it, and
+ * what `cais doctor` reports about them.
+ */
+#pragma once
+
+#include "server/model/doctor/findings.h"
+
+struct worker_options;
+
+/* Set `runtime`, `process_user` and `allow` where the operator has not. Tasks are then containers
+ * that get nothing of the machine, except in a lab and for what an upgrade has kept
+ * (server/migrations/worker/kept_access.h). Return NULL, or an error message that the caller
+ * frees. */
+char *machine_access_set_defaults(struct worker_options *options);
+
+/* Report what an upgrade has kept and, for production, each setting that lets a task take over the
+ * worker. */
+void machine_access_inspect(const struct worker_options *options, Operator__Inspection *inspection);
