@@ -50,7 +50,8 @@ static int write_wrapper(const char *lab_dir, const char *program)
 
     if (!installed || !self)
         return 0;
-    buffer_append_text(&script, "#!/bin/sh\nexec ");
+    buffer_append_format(&script, "#!/bin/sh\n%sexec ",
+                         strcmp(program, "aws") == 0 ? "" : backend_check_sh);
     shell_append_word(&script, self);
     buffer_append_text(&script, " lab proxy");
     shell_append_flag(&script, "dir", lab_dir);

@@ -4,6 +4,7 @@
  *     data/          for AWS_DATA_PATH in a shell (aws_data.h).
  *     task-data/     the same for the commands that a scenario runs, which have no proxy.
  *     bin/           for PATH: aws, terraform and tofu, run by `cais lab proxy` (aws_proxy.h).
+ *                    The last two refuse a remote backend.
  *     authority.pem  for AWS_CA_BUNDLE. It signs that proxy's certificates. A client that trusts
  *                    only it sends no request to AWS, even without the proxy.
  */
@@ -19,6 +20,8 @@
 #define CLIENT_BIN_DIR       "/clients/bin"
 #define CLIENT_AUTHORITY     "/clients/authority.pem"
 #define CLIENT_AUTHORITY_KEY "/clients/authority.key"
+
+extern const char backend_check_sh[];
 
 /* Create or update the files. */
 int client_files_write(const char *lab_dir, const struct layout_options *lab);

@@ -16,6 +16,7 @@
 #include "server/worker/files/secret_mounts.h"
 #include "server/worker/lease/lease_file.h"
 #include "server/worker/network/loopback.h"
+#include "server/worker/network/names/aws_names.h"
 #include "server/worker/runtime/held_starts.h"
 #include "server/worker/runtime/plain_task.h"
 #include "server/worker/runtime/private_files.h"
@@ -184,6 +185,8 @@ static int start_task(struct process_runtime *process, const struct spec_source 
     if (r < 0)
         return err_up(r);
     r = chown_work_dir(task->path, task->spec);
+    if (r == 0 && spec_source->in_lab && spec_source->runtime)
+        r = aws_names_forbid(task->path, task->spec);
     if (r < 0)
         return err_up(r);
     r = create_cgroups(process, spec_source, task->spec);

@@ -14,6 +14,7 @@
 #include "server/model/network/cidr.h"
 #include "server/net/local.h"
 #include "server/system/descriptors.h"
+#include "server/worker/network/names/aws_names.h"
 #include "server/worker/network/names/cluster_names.h"
 #include "server/worker/network/names/failing_names.h"
 #include "server/worker/network/names/forwarding.h"
@@ -83,6 +84,8 @@ static void resolve(void *context, struct name_request *request, struct bytes me
         hosted_names_resolve(&server->loop, server->cluster, server->sources, request);
     else if (is_ours)
         cluster_names_resolve(server->cluster, request, uv_now(&server->loop));
+    else if (aws_names_is_forbidden(server->dir, request))
+        name_request_fail(request, DNS_NXDOMAIN);
     else
         forwarding_begin(&server->loop, name_sources_upstreams(server->sources), request, message);
 }
