@@ -9,7 +9,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "server/base/bom.h"
 #include "server/base/mem.h"
 #include "server/system/spawn.h"
 
@@ -116,14 +115,6 @@ char *disk_secret_await(const char *file, const char *command, int stop, struct 
 char *disk_secret_read(const char *file, const char *command, struct buffer *out)
 {
     return disk_secret_await(file, command, -1, out);
-}
-
-char *disk_secret_read_text(const char *file, struct buffer *out)
-{
-    char *error = disk_secret_read(file, NULL, out);
-    const char *encoding = error ? NULL : bom_remove(out);
-
-    return encoding ? mem_format("%s: %s", file, encoding) : error;
 }
 
 void disk_secret_fini(struct buffer *secret)

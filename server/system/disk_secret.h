@@ -20,10 +20,6 @@ char *disk_secret_read(const char *file, const char *command, struct buffer *out
  * readable. */
 char *disk_secret_await(const char *file, const char *command, int stop, struct buffer *out);
 
-/* Like disk_secret_read(), for a text file with a login. Its byte order mark is skipped, whereas
- * every byte of a key counts. */
-char *disk_secret_read_text(const char *file, struct buffer *out);
-
 void disk_secret_fini(struct buffer *secret); /* Wipes the secret. */
 
 static inline void disk_secret_fini_scoped(struct buffer *secret)

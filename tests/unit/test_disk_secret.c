@@ -43,28 +43,14 @@ TEST(a_command_prints_it, .rows = ROWS(rows))
         ck_assert_str_eq(buffer_text(&secret), row->secret);
 }
 
-TEST(a_byte_order_mark_is_part_of_a_key_but_not_of_a_login)
+TEST(a_byte_order_mark_is_part_of_a_key)
 {
-    scope(disk_secret_fini) struct buffer key = {0}, login = {0};
+    scope(disk_secret_fini) struct buffer key = {0};
 
     ck_assert_int_eq(
         file_write(scratch_path("marked"), O_CREAT, 0600, text_bytes("\ufeffuser:secret\n")), 0);
     ck_assert_ptr_null(disk_secret_read(scratch_path("marked"), NULL, &key));
     ck_assert_str_eq(buffer_text(&key), "\ufeffuser:secret");
-    ck_assert_ptr_null(disk_secret_read_text(scratch_path("marked"), &login));
-    ck_assert_str_eq(buffer_text(&login), "user:secret");
-}
-
-TEST(a_login_in_utf16_is_refused)
-{
-    static const char text[] = "\xff\xfeu\0:\0p\0\n";
-    scope(disk_secret_fini) struct buffer login = {0};
-    scope(text_free) char *problem = NULL;
-
-    ck_assert_int_eq(
-        file_write(scratch_path("wide"), O_CREAT, 0600, (struct bytes){text, sizeof text}), 0);
-    problem = disk_secret_read_text(scratch_path("wide"), &login);
-    ck_assert_ptr_nonnull(strstr(problem, "/wide: the file is UTF-16"));
 }
 
 TEST(a_file_holds_it)

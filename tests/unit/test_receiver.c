@@ -116,9 +116,11 @@ TEST(a_login_may_be_replaced_or_be_gone_for_a_while)
     ck_assert_int_eq(unlink(secret), 0);
     ck_assert_int_eq(receiver_write(receiver, (struct bytes){0}), RECEIVER_FAILED);
     write_secret("user:second\r\nX-More: no\n");
+    ck_assert_int_eq(receiver_write(receiver, (struct bytes){0}), RECEIVER_FAILED);
+    ck_assert_ptr_nonnull(strstr(receiver_error(receiver), ":2: the file must have only one line"));
+    write_secret("user:second\r\n");
     ck_assert_int_eq(write_answered_by("200 OK"), RECEIVER_ACCEPTED);
     ck_assert_ptr_nonnull(strstr(received, "Authorization: Basic dXNlcjpzZWNvbmQ=\r\n"));
-    ck_assert_ptr_null(strstr(received, "X-More"));
 }
 
 TEST(a_server_that_stalls_holds_up_no_end)

@@ -49,8 +49,10 @@ static void close_gateway(void)
 static const char *const misconfigurations[][3] = {
     {"127.0.0.1:1", KEYS, "not a valid store URL"},
     {"http://127.0.0.1:1/bucket", KEYS, "not a valid store URL"},
-    {"http://127.0.0.1:1/", "aws_access_key_id = a\n", "must have the lines"},
+    {"http://127.0.0.1:1/", "aws_access_key_id = a\n", "must have the line `aws_secret_access_key"},
     {"http://127.0.0.1:1", KEYS "store = seaweed\n", "must be seaweedfs"},
+    {"http://127.0.0.1:1", KEYS "lifecyle = cais\n", ":3: the line must be"},
+    {"http://127.0.0.1:1", "[a]\n" KEYS "[b]\n" KEYS, ":4: a second profile"},
 };
 
 TEST(a_misconfigured_store_is_refused, .in = "configuration", .rows = ROWS(misconfigurations))

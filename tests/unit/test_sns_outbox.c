@@ -467,7 +467,7 @@ static const struct {
 } logins[] = {
     {"user:password\n", 0600, NULL},       {"user:password\n", 0640, "accessible to others"},
     {"password\n", 0600, "USER:PASSWORD"}, {"\xff\xfeu", 0600, "the file is UTF-16"},
-    {"", 0600, "cannot be read"},
+    {"", 0600, "the file is empty"},
 };
 
 /* The controller never runs, so it contacts no relay. */

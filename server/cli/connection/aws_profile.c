@@ -11,9 +11,8 @@
 #include "server/base/bom.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/typed.h"
 #include "storage/files/file.h"
-
-#define NO_BREAK_SPACE "\xc2\xa0"
 
 /* Settings with which a profile gets its key indirectly. */
 static const char *const indirect[] = {"role_arn", "credential_process", "sso_session",
@@ -52,36 +51,6 @@ static void set_string(char **text, const char *value)
     *text = value && *value ? mem_string(value) : NULL;
 }
 
-/* Text copied from a web page may contain no-break spaces. */
-static char *trim(char *text)
-{
-    size_t len;
-
-    for (char *at = text; (at = strstr(at, NO_BREAK_SPACE));)
-        memset(at, ' ', strlen(NO_BREAK_SPACE));
-    while (isspace((unsigned char)*text))
-        text++;
-    for (len = strlen(text); len > 0 && isspace((unsigned char)text[len - 1]);)
-        text[--len] = '\0';
-    return text;
-}
-
-/* Strip surrounding whitespace and quotes, and a trailing comment. */
-static char *strip_value(char *text)
-{
-    size_t len;
-
-    for (char *at = text; *at; at++)
-        if (at > text && isspace((unsigned char)at[-1]) && (*at == '#' || *at == ';'))
-            *at-- = '\0';
-    text = trim(text);
-    len = strlen(text);
-    if (len < 2 || (*text != '"' && *text != '\'') || text[len - 1] != *text)
-        return text;
-    text[len - 1] = '\0';
-    return text + 1;
-}
-
 /* Expand a leading "~/". The caller frees the result. */
 static char *expand_home(const char *path)
 {
@@ -107,10 +76,10 @@ static void parse_section(struct search *search, char *head)
     bool has_prefix, is_profile;
 
     head[strcspn(head, "]")] = '\0';
-    head = trim(head);
-    has_prefix = search->is_config && strncmp(head, "profile", word) == 0 &&
-                 isspace((unsigned char)head[word]);
-    head = has_prefix ? strip_value(head + word) : head;
+    head = typed_trim(head);
+    has_prefix =
+        search->is_config && strncmp(head, "profile", word) == 0 && typed_space(head + word) > 0;
+    head = has_prefix ? typed_value(head + word, "#;") : head;
     is_profile = has_prefix || !search->is_config || strcmp(head, "default") == 0;
     if (is_profile && search->each)
         search->each(search->context, head);
@@ -140,7 +109,7 @@ static void parse_setting(struct search *search, const char *name, const char *v
 
 static void parse_line(struct search *search, char *line, struct aws_profile *found)
 {
-    char *text = trim(line), *value = text + strcspn(text, "=:");
+    char *text = typed_trim(line), *value = text + strcspn(text, "=:");
     size_t indent = (size_t)(text - line);
 
     if (*text == '[')
@@ -148,9 +117,9 @@ static void parse_line(struct search *search, char *line, struct aws_profile *fo
     if (strchr("[#;", *text) || !*value || !search->is_inside || indent > search->nested_at)
         return;
     *value = '\0';
-    value = strip_value(value + 1);
+    value = typed_value(value + 1, "#;");
     search->nested_at = *value ? SIZE_MAX : indent;
-    parse_setting(search, trim(text), value, found);
+    parse_setting(search, typed_trim(text), value, found);
 }
 
 static void parse_lines(struct search *search, const char *path, FILE *in,
@@ -218,7 +187,7 @@ static void read_variable(const char *name, char **out)
     char *value = mem_string(variable(name));
 
     if (value)
-        set_string(out, trim(value));
+        set_string(out, typed_trim(value));
     wipe(&value);
 }
 

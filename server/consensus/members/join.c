@@ -7,7 +7,6 @@
 
 #include "proto/codec/unpacking.h"
 #include "proto/level/level.h"
-#include "server/base/bom.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
@@ -16,8 +15,9 @@
 #include "server/net/grpc/frame.h"
 #include "server/net/stream.h"
 #include "server/net/tls/join_token.h"
+#include "server/system/disk_secret.h"
+#include "server/system/key_file.h"
 #include "server/system/log.h"
-#include "storage/files/file.h"
 
 enum {
     CONNECT_MS = 2000,
@@ -207,23 +207,15 @@ static void on_timeout(uv_timer_t *timer)
 static char *read_token(struct join *join)
 {
     const char *path = join->options->token_file;
-    char text[TOKEN_TEXT + 1];
+    scope(disk_secret_fini) struct buffer token = {0};
+    scope(text_free) char *error = path ? key_file_read_token(path, &token) : NULL;
     char reason_text[REASON_BYTES];
-    const char *error;
-    ssize_t len;
 
-    if (!path)
-        return mem_string(join->options->token);
-    len = file_read_text(path, text, sizeof text);
-    error = len < 0    ? strerror((int)-len)
-            : len == 0 ? "it is empty"
-                       : bom_check((struct bytes){text, (size_t)len});
-    if (error) {
-        snprintf(reason_text, sizeof reason_text, "--token-file %.300s: %s", path, error);
-        retry(join, reason_text, RETRY_FILE_MS);
-        return NULL;
-    }
-    return mem_string(token_trim(text));
+    if (!error)
+        return mem_string(path ? buffer_text(&token) : join->options->token);
+    snprintf(reason_text, sizeof reason_text, "--token-file %s", error);
+    retry(join, reason_text, RETRY_FILE_MS);
+    return NULL;
 }
 
 static void send_join(struct join *join, const char *token)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "server/base/bom.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
@@ -15,8 +14,9 @@
 #include "server/net/tls/authority.h"
 #include "server/net/tls/join_token.h"
 #include "server/net/tls/pem.h"
+#include "server/system/disk_secret.h"
+#include "server/system/key_file.h"
 #include "server/system/log.h"
-#include "storage/files/file.h"
 
 enum {
     RETRY_FIRST_MS = 1000, /* Delay after the first failure; doubles each time. */
@@ -50,35 +50,23 @@ void enrolment_secret(const struct enrolment *enrolment, const char *purpose,
 
 /* ---- the token */
 
-/* Read the token from the file. Returns NULL, or an error message. */
-static const char *read_token_file(const char *path, char out[TOKEN_TEXT])
-{
-    ssize_t len = file_read_text(path, out, TOKEN_TEXT);
-
-    if (len < 0)
-        return strerror((int)-len);
-    return len == 0 ? "it is empty" : bom_check(text_bytes(token_trim(out)));
-}
-
-/* Sets token_text and token. Returns NULL, or why there is no token. */
-static const char *read_token(struct enrolment *enrolment)
+/* Set token_text and token. Return NULL, or why there is no token, which the caller frees. */
+static char *read_token(struct enrolment *enrolment)
 {
     const struct enrolment_config *config = &enrolment->config;
-    const char *problem = NULL;
+    scope(disk_secret_fini) struct buffer from_file = {0};
+    char *problem = config->token_file ? key_file_read_token(config->token_file, &from_file) : NULL;
+    const char *text = config->token_file ? buffer_text(&from_file) : config->token;
 
     enrolment->token_text[0] = '\0';
-    if (config->token_file)
-        problem = read_token_file(config->token_file, enrolment->token_text);
-    else if (config->token)
-        snprintf(enrolment->token_text, TOKEN_TEXT, "%s", config->token);
-    else
-        problem = "neither --token nor --token-file was given";
-    if (!problem && (token_parse(enrolment->token_text, &enrolment->token) != 0 ||
-                     enrolment->token.role != TOKEN_WORKER))
-        problem = "it is not a worker token: expected CAIS1-worker-...";
     if (problem)
-        enrolment->token_text[0] = '\0';
-    return problem;
+        return problem;
+    if (!text)
+        return mem_string("neither --token nor --token-file was given");
+    if (token_parse(text, &enrolment->token) != 0 || enrolment->token.role != TOKEN_WORKER)
+        return mem_string("it is not a worker token: expected CAIS1-worker-...");
+    snprintf(enrolment->token_text, TOKEN_TEXT, "%s", text);
+    return NULL;
 }
 
 static void log_missing_token(struct enrolment *enrolment, const char *problem)
@@ -122,7 +110,7 @@ static int dial_for_certify(struct enrolment *enrolment, const char *token_probl
 int enrolment_dial(struct enrolment *enrolment, int64_t wall_s, struct tls_dial *out,
                    bool *out_certify_only)
 {
-    const char *token_problem = read_token(enrolment);
+    scope(text_free) char *token_problem = read_token(enrolment);
 
     *out_certify_only =
         !enrolment->identity || has_expired(enrolment, wall_s) || authority_changed(enrolment);

@@ -18,6 +18,7 @@
 #include "server/net/web/curl_library.h"
 #include "server/net/web/proxy.h"
 #include "server/system/disk_secret.h"
+#include "server/system/key_file.h"
 
 #define SNAPPY "libsnappy.so.1"
 
@@ -54,23 +55,17 @@ static bool is_token(const char *text, size_t len)
 static char *read_authorization(const struct receiver_config *config, struct buffer *out)
 {
     scope(disk_secret_fini) struct buffer secret = {0};
-    const char *file = config->token ? config->token : config->login, *line;
-    char *error = file ? disk_secret_read_text(file, &secret) : NULL;
-    size_t len;
+    char *error = config->token   ? key_file_read_token(config->token, &secret)
+                  : config->login ? key_file_read_login(config->login, &secret)
+                                  : NULL;
 
-    if (!file || error)
+    if (error || secret.len == 0)
         return error;
-    line = buffer_text(&secret);
-    len = strcspn(line, "\r\n");
-    if (config->token && !is_token(line, len))
-        return mem_format("%s: the first line must be the token, without spaces", file);
-    if (!config->token && !memchr(line, ':', len))
-        return mem_format("%s: the first line must be USER:PASSWORD", file);
     buffer_append_text(out, config->token ? "Authorization: Bearer " : "Authorization: Basic ");
     if (config->token)
-        buffer_append(out, line, len);
+        buffer_append(out, secret.base, secret.len);
     else
-        base64_append((struct bytes){line, len}, out);
+        base64_append(buffer_bytes(&secret), out);
     return NULL;
 }
 

@@ -9,6 +9,7 @@
 #include "server/base/url.h"
 #include "server/net/web/fetch.h"
 #include "server/system/disk_secret.h"
+#include "server/system/key_file.h"
 
 enum { HEADERS_MAX = 64 };
 
@@ -24,15 +25,11 @@ static char *read_login(const char *file, char **out)
 {
     scope(disk_secret_fini) struct buffer text = {0};
     scope(buffer_fini) struct buffer encoded = {0};
-    char *error = disk_secret_read_text(file, &text);
-    size_t len;
+    char *error = key_file_read_login(file, &text);
 
     if (error)
         return error;
-    len = strcspn(buffer_text(&text), "\r\n");
-    if (!memchr(text.base, ':', len))
-        return mem_format("%s: the first line must be USER:PASSWORD", file);
-    base64_append((struct bytes){text.base, len}, &encoded);
+    base64_append(buffer_bytes(&text), &encoded);
     *out = mem_format("Authorization: Basic %s", buffer_text(&encoded));
     explicit_bzero(encoded.base, encoded.len);
     return NULL;

@@ -1,6 +1,5 @@
 #include "server/services/s3/manager/s3_store.h"
 
-#include <ctype.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +14,7 @@
 #include "server/base/url.h"
 #include "server/services/s3/api/api.h"
 #include "server/sigv4/signature.h"
-#include "server/system/disk_secret.h"
+#include "server/system/key_file.h"
 
 #define REGION "us-east-1"
 
@@ -32,62 +31,22 @@ struct s3_store {
 
 /* ---- configuration */
 
-static struct bytes trimmed(const char *from, const char *to)
-{
-    while (from < to && isspace((unsigned char)*from))
-        from++;
-    while (to > from && isspace((unsigned char)to[-1]))
-        to--;
-    return (struct bytes){from, (size_t)(to - from)};
-}
-
-static void set(char **field, struct bytes value)
-{
-    free(*field);
-    *field = strndup(value.base, value.len);
-    mem_must_have(*field);
-}
-
-static void parse_line(struct s3_store *store, const char *line, size_t len)
-{
-    const struct {
-        const char *name;
-        char **field;
-    } known[] = {{"aws_access_key_id", &store->key},
-                 {"aws_secret_access_key", &store->secret},
-                 {"region", &store->region},
-                 {"lifecycle", &store->lifecycle},
-                 {"tags", &store->tags},
-                 {"store", &store->program}};
-    const char *equals = memchr(line, '=', len);
-    struct bytes name = trimmed(line, equals ? equals : line);
-
-    for (size_t i = 0; equals && i < sizeof known / sizeof *known; i++)
-        if (name.len == strlen(known[i].name) && memcmp(name.base, known[i].name, name.len) == 0)
-            set(known[i].field, trimmed(equals + 1, line + len));
-}
-
 /* Return NULL, or an error message that the caller frees. */
 static char *read_keys(struct s3_store *store, const char *file)
 {
-    scope(disk_secret_fini) struct buffer text = {0};
-    char *error = disk_secret_read_text(file, &text);
+    const struct key_field fields[] = {
+        {"aws_access_key_id", &store->key, .is_required = true},
+        {"aws_secret_access_key", &store->secret, .is_required = true},
+        {"region", .out = &store->region},
+        {"lifecycle", &store->lifecycle, .only = "cais"},
+        {"tags", &store->tags, .only = "cais"},
+        {"store", &store->program, .only = "seaweedfs"},
+        {0}};
+    char *error = key_file_read_profile(file, fields);
 
-    if (error)
-        return error;
-    for (const char *line = buffer_text(&text); *line;) {
-        size_t len = strcspn(line, "\n");
-
-        parse_line(store, line, len);
-        line += len + (line[len] == '\n');
-    }
-    if (store->program && !text_equals(store->program, "seaweedfs"))
-        return mem_format("%s: the option store must be seaweedfs, or be omitted", file);
-    if (store->key && *store->key && store->secret && *store->secret)
-        return NULL;
-    return mem_format(
-        "%s: the file must have the lines aws_access_key_id = ... and aws_secret_access_key = ...",
-        file);
+    if (!store->region)
+        store->region = mem_string(REGION);
+    return error;
 }
 
 /* Return the host as libcurl writes it in the request, without a default port. */
@@ -129,7 +88,6 @@ char *s3_store_open(const struct s3_store_config *config, struct s3_store **out)
 
     must_succeed(pthread_mutex_init(&store->lock, NULL));
     list_init(&store->claims);
-    store->region = mem_string(REGION);
     store->authority = mem_string(config->authority);
     error = read_url(store, config->url);
     if (!error)
@@ -173,12 +131,12 @@ void s3_store_free(struct s3_store *store)
 
 bool s3_store_lacks_lifecycle(const struct s3_store *store)
 {
-    return text_equals(store->lifecycle, "cais");
+    return store->lifecycle != NULL;
 }
 
 bool s3_store_loses_tags(const struct s3_store *store)
 {
-    return text_equals(store->tags, "cais");
+    return store->tags != NULL;
 }
 
 enum s3_store_kind s3_store_kind(const struct s3_store *store)

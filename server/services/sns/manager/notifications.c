@@ -9,7 +9,6 @@
 
 #include "proto/codec/message.h"
 #include "server/api/operation.h"
-#include "server/base/bom.h"
 #include "server/base/err.h"
 #include "server/base/hex.h"
 #include "server/base/mem.h"
@@ -22,6 +21,8 @@
 #include "server/services/sns/api/verdicts.h"
 #include "server/services/sns/manager/notification_format.h"
 #include "server/services/sns/manager/outbox.h"
+#include "server/system/disk_secret.h"
+#include "server/system/key_file.h"
 #include "server/system/log.h"
 #include "server/system/shell_word.h"
 
@@ -29,7 +30,6 @@ enum {
     SCAN_MS = 200,            /* Interval between scans for new messages. */
     REPORT_MS = 500,          /* Interval between delivery reports. */
     LIBRARY_RETRY_MS = 60000, /* Interval between attempts to load libcurl. */
-    LOGIN_BYTES = 1024,
     SIGNER_BYTES = 16,
     BATCH_MAX = 32, /* Max notifications formatted in one read transaction. */
 };
@@ -403,30 +403,18 @@ static char *describe_open_login(const char *path)
                       buffer_text(&word));
 }
 
-/* The file has one line, and must not be readable by others. */
+/* The file must not be readable by others. */
 static char *read_login(const char *path, char **out)
 {
-    char line[LOGIN_BYTES] = "";
-    struct stat stat;
-    FILE *file = fopen(path, "re");
-    const char *error;
+    scope(disk_secret_fini) struct buffer login = {0};
+    scope(text_free) char *error = key_file_read_login(path, &login);
+    struct stat status;
 
-    if (!file || fstat(fileno(file), &stat) != 0 || !fgets(line, sizeof line, file)) {
-        if (file)
-            fclose(file);
-        return mem_format("--smtp-login: %s cannot be read", path);
-    }
-    fclose(file);
-    if (stat.st_mode & (S_IRWXG | S_IRWXO))
-        return describe_open_login(path);
-    line[strcspn(line, "\r\n")] = '\0';
-    error = bom_check(text_bytes(line));
     if (error)
-        return mem_format("--smtp-login: %s: %s", path, error);
-    if (!strchr(line, ':'))
-        return mem_format("--smtp-login: %s must contain USER:PASSWORD", path);
-    *out = mem_string(line + bom_length(line));
-    explicit_bzero(line, sizeof line);
+        return mem_format("--smtp-login: %s", error);
+    if (stat(path, &status) < 0 || status.st_mode & (S_IRWXG | S_IRWXO))
+        return describe_open_login(path);
+    *out = mem_string(buffer_text(&login));
     return NULL;
 }
 
