@@ -123,7 +123,7 @@ const struct flag manager_flags[] = {
      "the API's address in repository URIs, the same on all managers "
      "[ACCOUNT.dkr.ecr.REGION.amazonaws.com]",
      FIELD(registry_name)},
-    {"oidc-issuers", "URLS",
+    {"oidc-issuers", "URL,...",
      "OpenID Connect issuers whose tokens may assume roles, separated by commas [none]",
      FIELD(oidc_issuers)},
     {"oidc-authority", "FILE",
@@ -202,18 +202,18 @@ const struct flag manager_flags[] = {
      "cais "
      "[the highest that all managers support]",
      .set = set_max_level},
-    {"map-mb", "N", "maximum size of its state, in MiB; writes beyond it are refused [no limit]",
+    {"map-mb", "MIB", "maximum size of its state, in MiB; writes beyond it are refused [no limit]",
      FIELD(map_mb), MAP_MB_MIN, MAP_MB_MAX},
-    {"audit-mb", "N",
+    {"audit-mb", "MIB",
      "maximum size of its audit trail, in MiB; the oldest records are deleted first; 0 disables it "
      "[64]",
      FIELD(audit_mb), 0, AUDIT_MB_MAX},
-    {"metrics-mb", "N",
+    {"metrics-mb", "MIB",
      "maximum size of its metrics, in MiB; the oldest are deleted first; 0 stores none [1024]",
      FIELD(metrics_mb), 0, METRICS_MB_MAX},
     {"metrics-every-ms", "MS", "interval between data points for tasks and load balancers [60000]",
      FIELD(metrics_every_ms), 1000, METRICS_EVERY_MS},
-    {"logs-mb", "N",
+    {"logs-mb", "MIB",
      "maximum size of its logs, in MiB; the oldest are deleted first; 0 stores none [4096]",
      FIELD(logs_mb), 0, LOGS_MB_MAX},
     {"election-timeout-ms", "MS",
@@ -315,7 +315,7 @@ const struct flag manager_flags[] = {
      FIELD(certificate_life_s), AUTHORITY_LIFE_MIN_S, AUTHORITY_LIFE_MAX_S},
     {0},
 };
-FLAGS_ARE_SETTINGS(manager_flags);
+FLAGS_ARE_SETTINGS(manager_flags, "manager");
 
 static bool is_account(const char *text)
 {

@@ -1,11 +1,9 @@
 #include "server/setup/request.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "server/base/bom.h"
 #include "server/base/bytes.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -16,7 +14,9 @@
 #include "server/model/arn/arn.h"
 #include "server/setup/config_file.h"
 #include "server/setup/defaults.h"
+#include "server/system/disk_secret.h"
 #include "server/system/flags.h"
+#include "server/system/key_file.h"
 #include "server/system/settings.h"
 #include "server/worker/worker_options.h"
 
@@ -78,8 +78,7 @@ static bool save_setting(struct argp_state *state, const struct flag *flag, cons
         argp_error(state, "--%s must not be empty", flag->name);
     if (!config_file_can_hold(value))
         argp_error(state, "--%s: this value cannot be saved in a settings file", flag->name);
-    add_setting(request, is_bind ? "bind" : flag->name, value,
-                strstr(flag->help, "may be repeated") != NULL);
+    add_setting(request, is_bind ? "bind" : flag->name, value, flags_may_repeat(flag));
     return true;
 }
 
@@ -121,23 +120,19 @@ static void parse_token(struct argp_state *state, const char *text)
                    request->role_name, request->role_name);
 }
 
+/* Standard input may be a terminal, so only one line is read from it. */
 static void parse_token_file(struct argp_state *state, const char *path)
 {
-    FILE *in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    scope(disk_secret_fini) struct buffer token = {0};
+    const bool is_input = strcmp(path, "-") == 0;
+    scope(text_free) char *error = is_input ? NULL : key_file_read_token(path, &token);
     char line[2 * TOKEN_TEXT];
-    const char *text, *error;
 
-    if (!in) {
-        argp_error(state, "--token-file %s: %s", path, strerror(errno));
-        return;
-    }
-    text = fgets(line, sizeof line, in) ? line : "";
-    if (in != stdin)
-        fclose(in);
-    error = bom_check(text_bytes(text));
     if (error)
-        argp_error(state, "--token-file %s: %s", path, error);
-    parse_token(state, text);
+        argp_error(state, "--token-file %s", error);
+    if (is_input && fgets(line, sizeof line, stdin))
+        buffer_append_text(&token, line);
+    parse_token(state, buffer_text(&token));
 }
 
 /* ---- parsing */

@@ -17,14 +17,20 @@ static int key_of(const struct flag *flags, const struct flag *flag)
     return flag->letter ? flag->letter : FIRST_KEY + (int)(flag - flags);
 }
 
-static struct argp_option *to_argp(const struct flag *flags)
+static size_t count_flags(const struct flag *flags)
 {
-    struct argp_option *options;
     size_t count = 0;
 
     while (flags[count].name)
         count++;
-    options = mem_new_array(struct argp_option, count + 1);
+    return count;
+}
+
+static struct argp_option *to_argp(const struct flag *flags)
+{
+    size_t count = count_flags(flags);
+    struct argp_option *options = mem_new_array(struct argp_option, count + 1);
+
     for (size_t i = 0; i < count; i++)
         options[i] =
             (struct argp_option){.name = flags[i].name,
@@ -45,6 +51,25 @@ static bool is_auto(const struct argp_state *state, const char *name, const char
     return found;
 }
 
+/* Return NULL, or an error message that the caller frees. */
+static char *parse_number(const struct flag *flag, const char *text, unsigned *out)
+{
+    static const char *const units[][2] = {
+        {"UNITS", "CPU units, such as 4096 for 4 cores"},
+        {"MIB", "MiB without a unit, such as 4096 for 4 GiB"},
+        {"GIB", "GiB without a unit"},
+        {"MS", "milliseconds without a unit, such as 3000 for 3 s"},
+        {"PERCENT", "percent without the sign"},
+    };
+    scope(text_free) char *error =
+        settings_parse_number(flag->name, text, (unsigned)flag->min, (unsigned)flag->max, out);
+
+    for (size_t i = 0; error && i < sizeof units / sizeof *units; i++)
+        if (strcmp(flag->value, units[i][0]) == 0)
+            return mem_format("%s: write it in %s", error, units[i][1]);
+    return steal(error);
+}
+
 static void set_field(const struct argp_state *state, const struct flag *flag, const char *value)
 {
     void *field = flag->address ? flag->address : (char *)state->input + flag->offset;
@@ -63,8 +88,7 @@ static void set_field(const struct argp_state *state, const struct flag *flag, c
         break;
     case FLAG_NUMBER:
         if (flag->max > 0)
-            *(unsigned *)field =
-                settings_number(state, flag->name, value, (unsigned)flag->min, (unsigned)flag->max);
+            settings_refuse(state, parse_number(flag, value, field));
         else if (!number_parse_u32(value, 0, UINT_MAX, field))
             argp_error(state, "--%s %s: expected a number", flag->name, value);
         break;
@@ -84,28 +108,33 @@ static void set_field(const struct argp_state *state, const struct flag *flag, c
     }
 }
 
-static error_t handle_flag(const struct syntax *syntax, int key, const char *value,
+struct parsing {
+    const struct syntax *syntax;
+    void *options;
+    int *positions; /* For each flag; see flags_position(). */
+};
+
+static error_t handle_flag(const struct parsing *parsing, int key, const char *value,
                            struct argp_state *state)
 {
+    const struct syntax *syntax = parsing->syntax;
     const struct flag *flag = syntax->flags;
 
     while (flag->name && key_of(syntax->flags, flag) != key)
         flag++;
     if (!flag->name)
         return ARGP_ERR_UNKNOWN;
+    parsing->positions[flag - syntax->flags] = state->next - 1;
     if (syntax->on_flag && syntax->on_flag(state, flag, value))
         return 0;
     if (flag->set)
         flag->set(state, value);
     else
         set_field(state, flag, value);
+    if (flags_may_repeat(flag))
+        parsing->positions[flag - syntax->flags] = 0;
     return 0;
 }
-
-struct parsing {
-    const struct syntax *syntax;
-    void *options;
-};
 
 static error_t parse(int key, char *text, struct argp_state *state)
 {
@@ -113,6 +142,7 @@ static error_t parse(int key, char *text, struct argp_state *state)
     const struct syntax *syntax = parsing->syntax;
     error_t error = 0;
 
+    state->hook = parsing;
     state->input = parsing->options;
     if (key == ARGP_KEY_ARG && syntax->on_argument)
         syntax->on_argument(state, text);
@@ -121,7 +151,7 @@ static error_t parse(int key, char *text, struct argp_state *state)
     else if (key == ARGP_KEY_END && syntax->on_end)
         syntax->on_end(state);
     else
-        error = handle_flag(syntax, key, text, state);
+        error = handle_flag(parsing, key, text, state);
     state->input = parsing;
     return error;
 }
@@ -131,13 +161,14 @@ void flags_parse(const struct syntax *syntax, int argc, char **argv, void *optio
     struct argp_option *table = to_argp(syntax->flags);
     const struct argp argp = {
         .options = table, .parser = parse, .args_doc = syntax->usage, .doc = syntax->doc};
-    struct parsing parsing = {syntax, options};
+    struct parsing parsing = {syntax, options, mem_new_array(int, count_flags(syntax->flags) + 1)};
 
     argp_err_exit_status = 2;
     if (options_parse(&argp, argc, argv, syntax->in_order ? ARGP_IN_ORDER : 0, &parsing) != 0) {
         fprintf(stderr, "%s: out of memory\n", argv[0]); /* argp reports all other errors itself. */
         exit(EXIT_FAILURE);
     }
+    free(parsing.positions);
     free(table);
 }
 
@@ -160,6 +191,19 @@ const struct flag *flags_find(const struct flag *flags, const char *name)
     return NULL;
 }
 
+bool flags_may_repeat(const struct flag *flag)
+{
+    return flag->help && strstr(flag->help, "may be repeated");
+}
+
+int flags_position(const struct argp_state *state, const char *name)
+{
+    const struct parsing *parsing = state->hook;
+    const struct flag *flag = flags_find(parsing->syntax->flags, name);
+
+    return flag ? parsing->positions[flag - parsing->syntax->flags] : 0;
+}
+
 char *flags_assign(const struct flag *flags, const char *name, const char *value, void *options)
 {
     const struct flag *flag = flags_find(flags, name);
@@ -172,7 +216,7 @@ char *flags_assign(const struct flag *flags, const char *name, const char *value
                    ? NULL
                    : mem_format("--%s: \"%s\" must be on or off", name, value);
     if (flag->type == FLAG_NUMBER)
-        return settings_parse_number(name, value, (unsigned)flag->min, (unsigned)flag->max, field);
+        return parse_number(flag, value, field);
     if (flag->type == FLAG_DURATION)
         return settings_parse_duration(name, value, flag->min, flag->max, field);
     must(flag->type == FLAG_TEXT);

@@ -28,7 +28,9 @@ enum flag_type {
 
 struct flag {
     const char *name;
-    const char *value; /* The value's name in the help; NULL if the flag takes no value. */
+    /* The value's name in the help; NULL if the flag takes no value. A name with a comma declares a
+     * list. Error messages explain a unit such as MIB. */
+    const char *value;
     const char *help;
     enum flag_type type;
     size_t offset;
@@ -70,11 +72,19 @@ struct flag {
     {"config", "FILE", "read settings from this file only", .type = FLAG_IGNORED}
 /* clang-format on */
 
+struct settings_table {
+    const struct flag *flags;
+    const char *role; /* "manager" or "worker"; NULL for the operator's commands. */
+};
+
 /* Make a table's names known as settings, so that other commands accept them in the file and the
  * environment that they share. The linker collects the tables for settings_known.c. */
-#define FLAGS_ARE_SETTINGS(table)                                                                  \
-    static const struct flag *const table##_entry __attribute__((used, section("settings"))) =     \
-        (table)
+#define FLAGS_ARE_SETTINGS(table, role)                                                            \
+    static const struct settings_table *const table##_entry                                        \
+        __attribute__((used, section("settings"))) = &(const struct settings_table)                \
+    {                                                                                              \
+        table, role                                                                                \
+    }
 
 /* A command's flags and help. The callbacks are optional, and state->input is the options struct.
  */
@@ -102,6 +112,13 @@ char **flags_parse_settings(const struct syntax *syntax, const char *file, int a
 
 /* Return the row with this name, or NULL. */
 const struct flag *flags_find(const struct flag *flags, const char *name);
+
+/* Return whether each use of the flag adds a value, as its help says. */
+bool flags_may_repeat(const struct flag *flag);
+
+/* Return the index in state->argv of the argument that gave this flag its current value, or 0 if
+ * there is no single one. */
+int flags_position(const struct argp_state *state, const char *name);
 
 /* Set the field of the flag with this name outside of argp. It must be a string, which is borrowed
  * and may be NULL, a switch, a number with bounds or a duration. Return NULL, or an error message

@@ -1,7 +1,7 @@
 #include "server/system/settings.h"
 
-#include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -15,6 +15,7 @@
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/base/typed.h"
 #include "server/system/duration.h"
 #include "storage/files/file.h"
 
@@ -53,74 +54,102 @@ bool settings_parse_switch(const char *text, bool *out)
     return true;
 }
 
+static int refuse(const char *source, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Print an error about the line or variable that `source` names. */
+static int refuse(const char *source, const char *format, ...)
+{
+    scope(text_free) char *text = NULL;
+    va_list args;
+
+    va_start(args, format);
+    text = mem_vformat(format, args);
+    va_end(args);
+    fprintf(stderr, "%s: %s\n", source, text);
+    return err_new(-EINVAL);
+}
+
+/* Return whether the argument is --NAME or --NAME=VALUE. */
+static bool sets(const char *argument, const char *name)
+{
+    return text_starts_with(argument, "--") && text_starts_with(argument + 2, name) &&
+           strchr("=", argument[2 + strlen(name)]);
+}
+
+/* Return the index of the first setting with this name, or 0. */
+static int find_setting(const struct arguments *arguments, const char *name)
+{
+    for (int i = 1; i < arguments->count; i++)
+        if (sets(arguments->items[i], name))
+            return i;
+    return 0;
+}
+
+static void remove_from(char **items, int *count, int index)
+{
+    free(items[index]);
+    memmove(items + index, items + index + 1, (size_t)((*count)-- - index) * sizeof *items);
+}
+
+/* A switch has no argument that turns it off, so the one that turned it on is removed. */
+static int set_switch(struct arguments *arguments, const char *name, const char *value,
+                      const char *source)
+{
+    int earlier = find_setting(arguments, name);
+    bool is_on;
+
+    if (!settings_parse_switch(value, &is_on))
+        return refuse(source, "%s must be true or false, not \"%s\"", name, value);
+    if (earlier > 0) {
+        remove_from(arguments->items, &arguments->count, earlier);
+        remove_from(arguments->sources, &arguments->source_count, earlier - 1);
+    }
+    if (is_on) {
+        add_to(&arguments->items, &arguments->count, mem_format("--%s", name));
+        add_to(&arguments->sources, &arguments->source_count, mem_string(source));
+    }
+    return 0;
+}
+
+static bool is_list(const struct flag *flag)
+{
+    return flag->value && strchr(flag->value, ',');
+}
+
+/* Return the flag's argument. A list loses its empty items, and the spaces and quotes around the
+ * others. The caller frees the result. */
+static char *argument_of(const struct flag *flag, const char *value)
+{
+    scope(text_free) char *copy = mem_string(value);
+    scope(buffer_fini) struct buffer list = {0};
+
+    for (char *rest = copy; is_list(flag) && rest;) {
+        const char *item = typed_value(strsep(&rest, ","), "");
+
+        if (*item)
+            buffer_append_format(&list, "%s%s", list.len ? "," : "", item);
+    }
+    return mem_format("--%s=%s", flag->name, list.len ? buffer_text(&list) : value);
+}
+
 /* Add a setting from a line or variable, which `source` names. */
 static int add_setting(struct arguments *arguments, const struct flag *flag, const char *value,
                        const char *source)
 {
-    bool is_on = true;
-
-    if (!flag->value && !settings_parse_switch(value, &is_on)) {
-        fprintf(stderr, "%s: %s must be true or false, not \"%s\"\n", source, flag->name, value);
-        return err_new(-EINVAL);
-    }
-    if (!is_on)
-        return 0;
-    add_to(&arguments->items, &arguments->count,
-           flag->value ? mem_format("--%s=%s", flag->name, value) : mem_format("--%s", flag->name));
+    if (!flag->value)
+        return err_up(set_switch(arguments, flag->name, value, source));
+    add_to(&arguments->items, &arguments->count, argument_of(flag, value));
     add_to(&arguments->sources, &arguments->source_count, mem_string(source));
     return 0;
 }
 
 /* ---- the file */
 
-/* Return the length of the whitespace character at `text`, or 0. Text copied from a web page may
- * contain no-break spaces. */
-static size_t space_at(const char *text)
-{
-    if (strncmp(text, "\xc2\xa0", 2) == 0)
-        return 2;
-    return isspace((unsigned char)*text) ? 1 : 0;
-}
-
-static char *trim(char *text)
-{
-    char *end;
-
-    while (space_at(text) > 0)
-        text += space_at(text);
-    end = text;
-    for (char *at = text; *at; at++)
-        if (space_at(at) == 2)
-            at++;
-        else if (space_at(at) == 0)
-            end = at + 1;
-    *end = '\0';
-    return text;
-}
-
-/* Strip quotes or a trailing comment. */
-static char *plain_value(char *text)
-{
-    char *value = trim(text);
-    char *end = *value == '"' || *value == '\'' ? strchr(value + 1, *value) : NULL;
-    char *rest = end ? trim(end + 1) : NULL;
-
-    if (rest && (*rest == '\0' || *rest == '#')) {
-        *end = '\0';
-        return value + 1;
-    }
-    for (char *at = value; *at; at++)
-        if (*at == '#' && (at == value || isspace((unsigned char)at[-1]))) {
-            *at = '\0';
-            break;
-        }
-    return trim(value);
-}
-
 const char *settings_split(char *line, char **out_name, char **out_value)
 {
     const char *error = bom_check(text_bytes(line));
-    char *name = trim(line + bom_length(line));
+    char *name = typed_trim(line + bom_length(line));
     char *equals = strchr(name, '=');
 
     *out_name = *out_value = NULL;
@@ -128,36 +157,79 @@ const char *settings_split(char *line, char **out_name, char **out_value)
         return error;
     if (strchr(name, '\r'))
         return "the file has CR line endings: save it with LF or CRLF";
-    if (*name == '\0' || *name == '#')
+    if (*name == '\0' || *name == '#' || *name == ';')
         return NULL;
-    if (!equals)
+    if (!equals || equals[1] == '=')
         return "not of the form `name = value`";
+    error = typed_check_quotes(equals + 1);
     *equals = '\0';
-    *out_name = trim(name);
-    *out_value = plain_value(equals + 1);
-    return strcmp(*out_name, "config") == 0 ? "a settings file cannot include another one" : NULL;
+    *out_name = typed_trim(name);
+    *out_value = typed_value(equals + 1, "#");
+    if (strcmp(*out_name, "config") == 0)
+        return "a settings file cannot include another one";
+    return error ?: typed_check_visible(*out_name) ?: typed_check_visible(*out_value);
 }
 
-static int add_line(struct arguments *arguments, const struct flag *flags, char *line,
-                    const char *source)
+/* Return the role that a file is for, judging by its name, or NULL if all programs may share it. */
+static const char *role_of(const char *file)
+{
+    const char *name = strrchr(file, '/') ? strrchr(file, '/') + 1 : file;
+
+    if (strcmp(name, "worker.conf") == 0 || fnmatch("worker-*.conf", name, 0) == 0)
+        return "worker";
+    return strcmp(name, "manager.conf") == 0 ? "manager" : NULL;
+}
+
+/* Check a name that is not one of this program's flags. */
+static int check_other_name(const char *name, const char *role, const char *source)
+{
+    const char *nearest;
+
+    if (settings_is_known(name, role))
+        return 0;
+    if (role && settings_is_known(name, NULL))
+        return refuse(source, "%s is not a setting of a %s: move it to %s", name, role,
+                      strcmp(role, "worker") == 0 ? "manager.conf" : "worker.conf");
+    nearest = settings_nearest(name);
+    return nearest ? refuse(source, "unknown setting \"%s\": did you mean \"%s\"?", name, nearest)
+                   : refuse(source, "unknown setting \"%s\": `--help` lists the names", name);
+}
+
+/* Refuse what would be accepted, but mean something else than it does in other files. */
+static int check_line(const struct arguments *arguments, const struct flag *flag, const char *value,
+                      const char *source)
+{
+    const bool is_path = text_equals(flag->value, "FILE") || text_equals(flag->value, "DIR");
+    const int earlier = is_list(flag) ? find_setting(arguments, flag->name) : 0;
+
+    if (earlier > 0)
+        return refuse(source, "%s is already set in %s: write one line, with commas between items",
+                      flag->name, arguments->sources[earlier - 1]);
+    if (is_path && (*value == '~' || *value == '$'))
+        return refuse(source, "%s: ~ and variables are not expanded: write the whole path",
+                      flag->name);
+    if (is_path && strstr(value, " ;"))
+        return refuse(source, "%s: start a comment after a value with #", flag->name);
+    return 0;
+}
+
+static int add_line(struct arguments *arguments, const struct flag *flags, const char *role,
+                    char *line, const char *source)
 {
     const struct flag *flag;
     char *name, *value;
     const char *problem = settings_split(line, &name, &value);
+    int r;
 
-    if (problem) {
-        fprintf(stderr, "%s: %s\n", source, problem);
-        return err_new(-EINVAL);
-    }
+    if (problem)
+        return refuse(source, "%s", problem);
     if (!name)
         return 0;
     flag = flags_find(flags, name);
-    if (flag)
-        return err_up(add_setting(arguments, flag, value, source));
-    if (settings_is_known(name))
-        return 0;
-    fprintf(stderr, "%s: unknown setting \"%s\"\n", source, name);
-    return err_new(-EINVAL);
+    if (!flag)
+        return err_up(check_other_name(name, role, source));
+    r = check_line(arguments, flag, value, source);
+    return err_up(r < 0 ? r : add_setting(arguments, flag, value, source));
 }
 
 static int add_lines(struct arguments *arguments, const struct flag *flags, const char *file,
@@ -170,7 +242,7 @@ static int add_lines(struct arguments *arguments, const struct flag *flags, cons
     for (int number = 1; r == 0 && getline(&line, &size, in) >= 0; number++) {
         scope(text_free) char *source = mem_format("%s:%d", file, number);
 
-        r = add_line(arguments, flags, line, source);
+        r = add_line(arguments, flags, role_of(file), line, source);
     }
     if (r == 0 && ferror(in)) {
         r = err_new(-errno);
@@ -274,10 +346,8 @@ static int check_environment(const struct flag *flags)
     for (char **at = environ; at && *at; at++) {
         scope(text_free) char *name = mem_format("%.*s", (int)strcspn(*at, "="), *at);
 
-        if (!text_starts_with(name, "CAIS_") || is_known(flags, name))
-            continue;
-        fprintf(stderr, "%s: unknown environment variable\n", name);
-        return err_new(-EINVAL);
+        if (text_starts_with(name, "CAIS_") && !is_known(flags, name))
+            return refuse(name, "unknown environment variable");
     }
     return 0;
 }
@@ -348,29 +418,21 @@ int settings_arguments(const struct flag *flags, const char *file, int argc, cha
 
 /* ---- errors */
 
-/* Return whether an error message, which starts with a flag, is about this argument and quotes its
- * value. */
-static bool is_about(const char *text, const char *argument)
-{
-    size_t len = strspn(text, "-abcdefghijklmnopqrstuvwxyz");
-    scope(text_free) char *quoted = NULL;
-
-    if (len <= 2 || strncmp(argument, text, len) != 0 || argument[len] != '=')
-        return false;
-    quoted = mem_format("\"%s\"", argument + len + 1);
-    return strstr(text, quoted) != NULL;
-}
-
-/* Return the line or variable that the message is about, or NULL if the flag was given on the
- * command line. */
+/* Return the line or variable that set the flag with which the message starts, or NULL if there is
+ * none. */
 static const char *source_of(const struct argp_state *state, const char *text)
 {
+    const char *flag = text + strspn(text, "-");
+    scope(text_free) char *name = mem_format("%.*s", (int)strcspn(flag, ": "), flag);
+    const int position = flags_position(state, name);
     char *const *sources = state->argv + state->argc + 1;
 
-    for (int i = 1; i < state->argc && sources[i - 1]; i++)
-        if (is_about(text, state->argv[i]))
-            return sources[i - 1];
-    return NULL;
+    if (position == 0 || !sets(state->argv[position], name))
+        return NULL;
+    for (int i = 0; i < position; i++)
+        if (!sources[i])
+            return NULL;
+    return sources[position - 1];
 }
 
 void settings_error(const struct argp_state *state, const char *format, ...)

@@ -21,8 +21,9 @@
  * `file` is read if it exists and no other file is chosen. The parser must accept FLAG_CONFIG.
  *
  * Return -EINVAL if a line of the file is not `name = value`, a line or variable has an unknown
- * name, or a switch has an invalid value. Other errors mean that the file exists but cannot be
- * read. Each error is printed to standard error, with its line. */
+ * name, a switch or a path has an invalid value, a list is on two lines, or one role's file has a
+ * setting of the other role. Other errors mean that the file exists but cannot be read. Each error
+ * is printed to standard error, with its line. */
 int settings_arguments(const struct flag *flags, const char *file, int argc, char **argv,
                        int *out_argc, char ***out_argv);
 void settings_free(char **argv); /* Accepts NULL. */
@@ -44,9 +45,11 @@ const char *settings_split(char *line, char **out_name, char **out_value);
 char *settings_value(const char *file, const char *name);
 
 /* Return whether any program has a setting with this name, or knows this CAIS_* variable
- * (settings_known.c). */
-bool settings_is_known(const char *name);
+ * (settings_known.c). With a `role`, the other role's settings do not count. */
+bool settings_is_known(const char *name, const char *role);
 bool settings_is_known_variable(const char *variable);
+/* Return the setting that an unknown name probably means, or NULL. */
+const char *settings_nearest(const char *name);
 /* Return "CAIS_API_PORT" for "api-port". The caller frees the result. */
 char *settings_variable(const char *name);
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/base/mem.h"
+#include "server/base/suggest.h"
 #include "server/base/text.h"
 #include "server/system/flags.h"
 #include "server/system/settings.h"
@@ -14,11 +15,11 @@ static const struct flag operator_flags[] = {
     {.name = "profile"},
     {0},
 };
-FLAGS_ARE_SETTINGS(operator_flags);
+FLAGS_ARE_SETTINGS(operator_flags, NULL);
 
 /* The linker defines the bounds of the section that FLAGS_ARE_SETTINGS() fills. */
-extern const struct flag *const tables_begin[] __asm__("__start_settings");
-extern const struct flag *const tables_end[] __asm__("__stop_settings");
+extern const struct settings_table *const tables_begin[] __asm__("__start_settings");
+extern const struct settings_table *const tables_end[] __asm__("__stop_settings");
 
 /* Other CAIS_* variables, used by tasks, the lab and the project's tests. */
 static const char *const variables[] = {
@@ -64,12 +65,28 @@ static const char *const variables[] = {
     NULL,
 };
 
-bool settings_is_known(const char *name)
+bool settings_is_known(const char *name, const char *role)
 {
-    for (const struct flag *const *table = tables_begin; table < tables_end; table++)
-        if (flags_find(*table, name))
+    for (const struct settings_table *const *table = tables_begin; table < tables_end; table++)
+        if ((!role || !(*table)->role || strcmp((*table)->role, role) == 0) &&
+            flags_find((*table)->flags, name))
             return true;
     return false;
+}
+
+const char *settings_nearest(const char *name)
+{
+    const char **names = NULL, *nearest;
+    size_t count = 0;
+
+    for (const struct settings_table *const *table = tables_begin; table < tables_end; table++)
+        for (const struct flag *flag = (*table)->flags; flag->name; flag++) {
+            names = mem_resize(names, count + 1, sizeof *names);
+            names[count++] = flag->is_hidden ? NULL : flag->name;
+        }
+    nearest = suggest_nearest(name + strspn(name, "-"), names, count);
+    free(names);
+    return nearest;
 }
 
 char *settings_variable(const char *name)
@@ -83,8 +100,8 @@ char *settings_variable(const char *name)
 
 bool settings_is_known_variable(const char *variable)
 {
-    for (const struct flag *const *table = tables_begin; table < tables_end; table++)
-        for (const struct flag *flag = *table; flag->name; flag++) {
+    for (const struct settings_table *const *table = tables_begin; table < tables_end; table++)
+        for (const struct flag *flag = (*table)->flags; flag->name; flag++) {
             scope(text_free) char *known = settings_variable(flag->name);
 
             if (strcmp(known, variable) == 0)

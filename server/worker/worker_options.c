@@ -11,11 +11,14 @@
 
 #include "server/base/mem.h"
 #include "server/base/number.h"
+#include "server/base/text.h"
+#include "server/base/typed.h"
 #include "server/model/arn/arn.h"
 #include "server/model/balancing/node_addresses.h"
 #include "server/model/efs/efs_volume.h"
 #include "server/model/logs/firelens.h"
 #include "server/model/network/worker_groups.h"
+#include "server/model/task/attributes.h"
 #include "server/model/task/channel.h"
 #include "server/model/task/docker_labels.h"
 #include "server/model/task/fault_injection.h"
@@ -42,6 +45,9 @@
 
 enum {
     CPU_UNITS = 1024, /* CPU units per core. */
+    /* Less than these is a count of cores or of GiB that was mistaken for the unit. */
+    MIN_CPU = 128,
+    MIN_MEMORY = 100,
     MAX_CPU = 1024 * 1024,
     MAX_MEMORY = 1 << 30,
     ENDED_LOGS_MIB = 1024,
@@ -68,18 +74,40 @@ static void append_attribute(struct worker_options *out, char *name, const char 
     out->attributes[out->attribute_count++] = attribute;
 }
 
+/* Split NAME=VALUE in place, without the spaces and quotes around both. Return the name, or NULL if
+ * there is no valid one. */
+static const char *split_pair(char *text, const char **out_value)
+{
+    const char *name = typed_value(strsep(&text, "="), "");
+
+    *out_value = text ? typed_value(text, "") : "";
+    return text && attribute_name_is_valid(name) ? name : NULL;
+}
+
 static void add_attribute(struct argp_state *state, const char *text)
 {
     struct worker_options *out = state->input;
-    const char *equals = strchr(text, '=');
+    scope(text_free) char *copy = mem_string(text);
+    const char *value, *name = split_pair(copy, &value);
 
-    if (!equals || equals == text || equals - text > MAX_NAME_CHARS ||
-        strlen(equals + 1) > MAX_NAME_CHARS)
-        settings_error(state, "--attribute: \"%s\" is not NAME=VALUE of at most %d characters each",
+    if (!name || strlen(value) > MAX_NAME_CHARS)
+        settings_error(state,
+                       "--attribute: \"%s\" is not NAME=VALUE of at most %d characters each, with "
+                       "a name of letters, digits and - _ . / \\",
                        text, MAX_NAME_CHARS);
+    if (strpbrk(value, "=\"") || typed_check_quotes(value))
+        settings_error(state,
+                       "--attribute: \"%s\" must be one NAME=VALUE, with no = or quote inside the "
+                       "value; repeat the setting for each attribute",
+                       text);
+    for (size_t i = 0; i < out->attribute_count; i++)
+        if (text_equals(out->attributes[i]->name, name) &&
+            !text_equals(out->attributes[i]->value, value))
+            settings_error(state, "--attribute: %s already has the value \"%s\": remove one", name,
+                           out->attributes[i]->value);
     if (out->attribute_count == LIMIT_ATTRIBUTES)
         settings_error(state, "--attribute: at most %u are allowed", LIMIT_ATTRIBUTES);
-    append_attribute(out, mem_format("%.*s", (int)(equals - text), text), equals + 1);
+    append_attribute(out, mem_string(name), value);
 }
 
 /* Add an attribute that the ECS agent would set itself. An explicit --attribute takes
@@ -166,17 +194,14 @@ static void add_task_features(struct worker_options *out)
 static void add_resource(struct argp_state *state, const char *text)
 {
     struct worker_options *out = state->input;
-    const char *equals = strchr(text, '=');
+    scope(text_free) char *copy = mem_string(text);
+    const char *value, *name = split_pair(copy, &value);
     uint32_t count = 0;
-    char *name;
 
-    if (!equals || equals == text || equals - text > MAX_NAME_CHARS || strlen(equals + 1) > 4 ||
-        !number_parse_u32(equals + 1, 0, LIMIT_RESOURCE_UNITS, &count))
+    if (!name || !number_parse_u32(value, 0, LIMIT_RESOURCE_UNITS, &count))
         settings_error(state, "--resource: \"%s\" is not NAME=COUNT with a count of at most %u",
                        text, LIMIT_RESOURCE_UNITS);
-    name = mem_format("%.*s", (int)(equals - text), text);
     (void)quantity_change(&out->resources, &out->resource_count, name, count);
-    free(name);
     if (out->resource_count >= LIMIT_RESOURCES) /* One slot is reserved for network addresses. */
         settings_error(state, "--resource: at most %u names are allowed", LIMIT_RESOURCES - 1);
 }
@@ -298,6 +323,7 @@ static void set_managers(struct argp_state *state, const char *list)
     while ((item = strsep(&rest, ","))) {
         char problem[ADDRESS_PROBLEM];
 
+        item = typed_trim(item);
         if (out->manager_count == LIMIT_MANAGERS)
             settings_error(state, "--managers: at most %u are allowed", LIMIT_MANAGERS);
         if (address_parse(item, &out->addresses[out->manager_count], problem) < 0)
@@ -582,9 +608,10 @@ const struct flag worker_flags[] = {
     {"token-file", "FILE", "read the join token from a file; waits for the file if it is missing",
      FIELD(token_file)},
     {"cluster", "NAME", "the cluster that the worker belongs to [default]", FIELD(cluster)},
-    {"cpu", "UNITS", "CPU to offer, 1024 units per core [all of this machine's]", FIELD(cpu), 1,
-     MAX_CPU},
-    {"memory", "MIB", "memory to offer [all of this machine's]", FIELD(memory), 1, MAX_MEMORY},
+    {"cpu", "UNITS", "CPU to offer, 1024 units per core [all of this machine's]", FIELD(cpu),
+     MIN_CPU, MAX_CPU},
+    {"memory", "MIB", "memory to offer [all of this machine's]", FIELD(memory), MIN_MEMORY,
+     MAX_MEMORY},
     {"runtime", "process|runc|mixed|hollow",
      "process: run tasks as processes; runc: as containers (with crun or runc, as root); mixed: as "
      "containers, except those without an image; hollow: only simulate tasks, for scale tests "
@@ -731,7 +758,7 @@ const struct flag worker_flags[] = {
     DISK_FLAGS(struct worker_options),
     {0},
 };
-FLAGS_ARE_SETTINGS(worker_flags);
+FLAGS_ARE_SETTINGS(worker_flags, "worker");
 
 static void refuse_argument(struct argp_state *state, char *text)
 {

@@ -90,6 +90,19 @@ TEST(a_switch_is_given_only_when_it_is_on)
     ck_assert_str_eq(argv[1], "--quiet");
 }
 
+TEST(a_later_line_or_a_variable_turns_a_switch_off, .rows = 2)
+{
+    char **argv;
+    int argc;
+
+    write_file(_i ? "quiet = true\nzone = a\n" : "quiet = true\nzone = a\nquiet = false\n");
+    if (_i)
+        setenv("CAIS_QUIET", "false", 1);
+    ck_assert_int_eq(arguments(1, &argc, &argv), 0);
+    ck_assert_int_eq(argc, 2);
+    ck_assert_str_eq(argv[1], "--zone=a");
+}
+
 TEST(another_commands_setting_is_passed_over)
 {
     char **argv;
@@ -135,7 +148,13 @@ static char *stderr_of(const char *text)
 static const struct {
     const char *text, *message;
 } wrong[] = {
-    {"zone = a\n\napi-prot = 1\n", ":3: unknown setting \"api-prot\"\n"},
+    {"zone = a\n\napi-prot = 1\n",
+     ":3: unknown setting \"api-prot\": did you mean \"api-port\"?\n"},
+    {"--API_PORT = 1\n", ":1: unknown setting \"--API_PORT\": did you mean \"api-port\"?\n"},
+    {"zone == a\n", ":1: not of the form `name = value`\n"},
+    {"zone = \"a\n", ":1: the value lacks its closing quote\n"},
+    {"zone = \u201ca\u201d\n", ":1: the line contains curly quotes; use straight ones (\" or ')\n"},
+    {"zone = a\u200b\n", ":1: the line contains a zero-width space (U+200B); retype the line\n"},
     {"quiet = maybe\n", ":1: quiet must be true or false, not \"maybe\"\n"},
     {"\xff\xfez", ":1: the file is UTF-16: save it as UTF-8\n"},
     {"# a\rzone = a\r", ":1: the file has CR line endings: save it with LF or CRLF\n"},
@@ -169,6 +188,7 @@ static const char *const saved[] = {
     ("zone =\xc2\xa0"
      "a b\xc2\xa0\nquiet = true\n"),
     "zone = 'a b' # where it is\nquiet = 1\n",
+    "; The zone\nzone = a b\u00a0# where it is\nquiet = on\n",
 };
 
 TEST(a_file_is_read_however_people_save_it, .rows = ROWS(saved))
@@ -266,7 +286,8 @@ TEST(each_flag_is_a_setting_that_all_commands_know, .rows = 2)
         if (strspn(line, " ") > 6 || !flag || sscanf(flag, " --%99[a-z0-9-]", name) != 1 ||
             strcmp(name, "help") == 0 || strcmp(name, "usage") == 0 || strcmp(name, "version") == 0)
             continue;
-        ck_assert_msg(settings_is_known(name), "%s: its table needs FLAGS_ARE_SETTINGS()", name);
+        ck_assert_msg(settings_is_known(name, NULL), "%s: its table needs FLAGS_ARE_SETTINGS()",
+                      name);
         count++;
     }
     fclose(to);

@@ -23,7 +23,7 @@ struct proxy_options {
     {"outgoing-proxy", "URL",                                                                      \
      "send requests to other servers through this proxy: http://[USER:PASSWORD@]HOST:PORT",        \
      FLAG_FIELD(options, proxy.url)},                                                              \
-    {"no-proxy", "LIST",                                                                           \
+    {"no-proxy", "HOST,...",                                                                       \
      "with --outgoing-proxy: domains, addresses and networks to reach directly, besides private "  \
      "addresses; separated by commas",                                                             \
      FLAG_FIELD(options, proxy.direct)}

@@ -30,8 +30,11 @@ static size_t behavior_of(const char *text)
 void image_options_add_insecure(const struct argp_state *state, struct image_options *options,
                                 const char *host)
 {
-    if (!*host || strpbrk(host, "/@ "))
-        settings_error(state, "--insecure-registry: \"%s\" is not HOST or HOST:PORT", host);
+    if (!*host || strpbrk(host, "/@, "))
+        settings_error(state,
+                       "--insecure-registry: \"%s\" is not HOST or HOST:PORT; repeat the setting "
+                       "for each registry",
+                       host);
     if (options->insecure_count == INSECURE_REGISTRIES_MAX)
         settings_error(state, "--insecure-registry: at most %d are allowed",
                        INSECURE_REGISTRIES_MAX);
