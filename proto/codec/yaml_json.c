@@ -5,14 +5,18 @@
 #include <string.h>
 #include <yaml.h>
 
+#include "server/base/bom.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/base/text.h"
 
 /* libyaml's run time is quadratic in the depth and in the number of anchors. Aliases can form
  * cycles, or expand a small input enormously. */
 enum { DEPTH_MAX = 32, ANCHORS_MAX = 256, NODES_MAX = 100000, TEXT_BYTES_MAX = 4 << 20 };
 
-#define TOO_DEEP "it is nested more than 32 levels deep"
+#define TOO_DEEP        "it is nested more than 32 levels deep"
+#define NO_BREAK_SPACE  "\u00a0"
+#define USE_PLAIN_SPACE "replace the no-break space (U+00A0) with a plain one"
 
 struct yaml_reader {
     yaml_document_t *document;
@@ -92,6 +96,8 @@ static json_t *read_members(struct yaml_reader *yaml_reader, const yaml_node_t *
             json_object_set_new(value, "line", json_integer((json_int_t)key->start_mark.line + 1));
             if (json_object_get(object, name))
                 refuse(yaml_reader, key, "a key is repeated");
+            if (text_starts_with(name, NO_BREAK_SPACE) || text_ends_with(name, NO_BREAK_SPACE))
+                refuse(yaml_reader, key, USE_PLAIN_SPACE);
         }
         json_object_set_new(object, name, value);
     }
@@ -208,6 +214,46 @@ static size_t problem_line(const yaml_parser_t *parser, struct bytes text)
     return line;
 }
 
+/* Return the fix for a line that looks right but is not YAML, or NULL. */
+static const char *fix_for(const char *line, bool is_reported)
+{
+    const size_t indent = strspn(line, " \t");
+    const char *text = line + indent;
+
+    if (*text == '#')
+        return NULL;
+    if (text_starts_with(text, NO_BREAK_SPACE) || text_starts_with(text, "-" NO_BREAK_SPACE) ||
+        strstr(text, ":" NO_BREAK_SPACE))
+        return USE_PLAIN_SPACE;
+    if (text_starts_with(line, "```"))
+        return "remove the Markdown fence (```)";
+    return is_reported && memchr(line, '\t', indent) ? "indent with spaces instead of tabs" : NULL;
+}
+
+/* Replace libyaml's message, which speaks of tokens and may name the line after the faulty one. */
+static void explain(struct yaml_reader *yaml_reader, struct bytes text)
+{
+    scope(text_free) char *copy = mem_format("%.*s", (int)text.len, (const char *)text.base);
+    const size_t reported = yaml_reader->problem_line;
+    const char *fix = NULL;
+    size_t fix_line = 0;
+    char *rest = copy + bom_length(copy);
+
+    for (size_t number = 1; rest && number <= reported; number++) {
+        const char *line = strsep(&rest, "\n");
+        const char *found = fix_for(line, number == reported);
+
+        if (found || (number < reported && !strchr("#", line[strspn(line, " \r")]))) {
+            fix = found;
+            fix_line = number;
+        }
+    }
+    if (fix) {
+        yaml_reader->problem = fix;
+        yaml_reader->problem_line = fix_line;
+    }
+}
+
 static json_t *read_text(struct bytes text, bool builds_tree, char **out_problem)
 {
     yaml_document_t document;
@@ -228,6 +274,8 @@ static json_t *read_text(struct bytes text, bool builds_tree, char **out_problem
     if (parser.error != YAML_NO_ERROR) {
         reader.problem = parser.problem ? parser.problem : "it is not valid YAML";
         reader.problem_line = problem_line(&parser, text);
+        if (builds_tree)
+            explain(&reader, text);
     }
     if (reader.problem && out_problem)
         *out_problem = reader.problem_line

@@ -212,7 +212,12 @@ INVALID = {
     "1 MiB": "#" * (2 << 20),
     "repeated in line 3": "services:\n  a: {}\n  a: {}",
     "a second starts in line 3": "services: {}\n---\nservices: {}",
-    "in line 2": "services:\n\ta: {}",
+    "spaces instead of tabs in line 2": "services:\n\ta: {}",
+    "Markdown fence (```) in line 1": "```yaml\nservices: {}\n```",
+    "Markdown fence (```) in line 3": "services:\n  a: {}\n```",
+    "(U+00A0) with a plain one in line 3": "services:\n  a:\n    image:\u00a0a\n\n    init: true",
+    "(U+00A0) with a plain one in line 2": "services:\n\u00a0\u00a0a: {}",
+    "not allowed in this context in line 3": "x-a: 'b:\u00a0c'\nx-b: 1\nx-c: d: e",
     "stdin:2: x-a: the variable A must be set: why": "\nx-a: ${A:?why}",
     "depend on each other": "services: {a: {image: a, depends_on: [b]}, b: {image: a, links: [a]}}",
     "must be a list, not a mapping": "services: {a: {ports: {80: 80}}}",
@@ -224,6 +229,16 @@ INVALID = {
 def test_invalid_files_are_refused(tmp_path, reason):
     done = run(CAIS, tmp_path, "-f", "-", "config", given=INVALID[reason])
     assert (done.returncode, done.stdout) == (1, "") and reason in done.stderr
+
+
+def test_an_environment_file_may_have_accents_and_no_break_spaces(tmp_path):
+    (tmp_path / "a.env").write_text("\u00a0A\u00a0=\u00a01\u00a0\nexport\u00a0CLÉ=é\n")
+    words, given = (CAIS, tmp_path, "-f", "-", "config"), "services: {a: {image: a, env_file: a.env}}"
+    assert yaml.safe_load(run(*words, given=given).stdout)["services"]["a"]["environment"] == {"A": "1", "CLÉ": "é"}
+    (tmp_path / "a.env").write_text("A=1\nB\u200b=2\n")
+    assert "a.env:2: expected NAME=VALUE" in run(*words, given=given).stderr
+    (tmp_path / "a.env").write_text("A=1\n# Clé\n", encoding="latin-1")
+    assert "UTF-8: see line 2" in run(*words, given=given).stderr
 
 
 def test_variables_that_double_are_refused(tmp_path):

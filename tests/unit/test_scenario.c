@@ -121,6 +121,14 @@ static const struct {
     {"chaos 200 faults in 10min of kill cut", SCENARIO_CHAOS, 0, 200, -1, 600000},
 };
 
+TEST(minutes_may_be_written_as_in_settings_files)
+{
+    scope(scenario_free) struct scenario *scenario = read_valid("wait 1m; wait 1.5min");
+
+    ck_assert_uint_eq(scenario->steps[0].ms, 60000);
+    ck_assert_uint_eq(scenario->steps[1].ms, 90000);
+}
+
 TEST(other_statements_are_understood, .rows = ROWS(others))
 {
     scope(scenario_free) struct scenario *scenario = read_valid(others[_i].text);
@@ -321,9 +329,9 @@ static const struct {
     {"cut w1 w2", "line 1: there is no link between w1 and w2"},
     {"delay m1", "line 1: delay m1: expected a time"},
     {"delay m1 20", "line 1: 20: expected a time"},
-    {"delay m1 1e3ms", "line 1: 1e3ms: expected a time, such as 300ms or 20s, at most 60s"},
-    {"delay m1 0.5ms", "line 1: 0.5ms: expected a time, such as 300ms or 20s, at most 60s"},
-    {"delay m1 2min", "line 1: 2min: expected a time, such as 300ms or 20s, at most 60s"},
+    {"delay m1 1e3ms", "line 1: 1e3ms: expected a time, such as 300ms, 20s or 2min, at most 60s"},
+    {"delay m1 0.5ms", "line 1: 0.5ms: expected a time, such as 300ms, 20s or 2min, at most 60s"},
+    {"delay m1 2min", "line 1: 2min: expected a time, such as 300ms, 20s or 2min, at most 60s"},
     {"fail-zone d", "line 1: d: no such zone"},
     {"fail-zone", "line 1: fail-zone: expected a zone"},
     {"wait -1s", "line 1: -1s: expected a time"},
@@ -359,6 +367,7 @@ static const struct {
     {"\033[32mheal", "line 1: the line contains a terminal escape sequence"},
     {"service web from \"my app.json\"", "line 1: from: expected a file name without quotes"},
     {"wait for web stable", "line 1: for: use `wait 5s`, or `wait until`"},
+    {"heal\nload a body \u201cb c\u201d", "line 2: the line contains curly quotes"},
     {"kill\xc2\xa0m1", "line 1: the line contains a no-break space"},
     {"wait until every service stable; expect no task of web restarted",
      "line 1: restarted since when?"},

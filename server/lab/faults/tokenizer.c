@@ -68,7 +68,7 @@ unsigned words_time(struct words *words, unsigned max_ms)
     static const struct {
         const char *unit;
         unsigned ms;
-    } units[] = {{"ms", 1}, {"s", 1000}, {"min", 60 * 1000}};
+    } units[] = {{"ms", 1}, {"s", 1000}, {"m", 60 * 1000}, {"min", 60 * 1000}, {"h", 3600 * 1000}};
     const char *text = words_next(words, "a time, such as 300ms or 20s");
     char *end;
     double value = strtod(text, &end);
@@ -81,7 +81,7 @@ unsigned words_time(struct words *words, unsigned max_ms)
             return (unsigned)((uint64_t)us / 1000);
     }
     if (*text)
-        words_refuse(words, "%s: expected a time, such as 300ms or 20s, at most %us", text,
+        words_refuse(words, "%s: expected a time, such as 300ms, 20s or 2min, at most %us", text,
                      max_ms / 1000);
     return 0;
 }

@@ -8,6 +8,7 @@
 #include "server/base/bom.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/base/typed.h"
 #include "server/lab/faults/fault.h"
 #include "server/lab/faults/tokenizer.h"
 #include "server/lab/network/nodes/faults.h"
@@ -476,19 +477,17 @@ static void read_step(struct reading *reading)
  * looks correct. */
 static void check_visible(struct words *words, const char *text)
 {
-    static const struct {
-        const char *bytes, *problem;
-    } rows[] = {
-        {"\xc2\xa0", "a no-break space; use a plain space"},
-        {"\xe2\x80\xaf", "a no-break space; use a plain space"},
-        {"\xe2\x80\x8b", "a zero-width space (U+200B); retype the line"},
-        {BOM_UTF8, "an invisible byte order mark (U+FEFF); retype the line"},
-        {"\033", "a terminal escape sequence; retype the line"},
-    };
+    if (strstr(text, "\u00a0") || strstr(text, "\u202f"))
+        words_refuse(words, "the line contains a no-break space; use a plain space");
+    if (typed_check_visible(text))
+        words_refuse(words, "%s", typed_check_visible(text));
+}
 
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-        if (strstr(text, rows[i].bytes))
-            words_refuse(words, "the line contains %s", rows[i].problem);
+static void check_quotes(struct words *words)
+{
+    for (size_t i = 0; i < words->count; i++)
+        if (typed_starts_with_curly_quote(words->all[i]))
+            words_refuse(words, "%s", typed_check_quotes(words->all[i]));
 }
 
 /* Returns the statement's length. */
@@ -503,6 +502,7 @@ static size_t read_statement(struct reading *reading, const char *from)
 
     check_visible(&reading->words, text);
     reading_split(&reading->words, text);
+    check_quotes(&reading->words);
     reading->has_command = command_at != NULL;
     if (command_at)
         words_add(&reading->words, command);

@@ -4,11 +4,11 @@
 
 #include "server/base/bom.h"
 #include "server/base/text.h"
+#include "server/base/typed.h"
 #include "server/base/utf8.h"
 #include "storage/files/file.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
-#define BLANKS     " \t\v\f"
 
 enum { NESTING_MAX = 16, FILE_BYTES_MAX = 1 << 20, VARIABLE_BYTES = 64 };
 
@@ -111,6 +111,31 @@ const char *variables_interpolate(struct project *project, const char *origin, c
 
 /* ---- environment files */
 
+/* Skip whitespace within the line. */
+static const char *skip_blanks(const char *at)
+{
+    while (*at != '\n' && typed_space(at) > 0)
+        at += typed_space(at);
+    return at;
+}
+
+static const char *skip_spaces(const char *at)
+{
+    while (typed_space(at) > 0)
+        at += typed_space(at);
+    return at;
+}
+
+/* As in Docker, a name may have the letters of any script. UTF-8 has spaces, punctuation and
+ * invisible characters in the sequences that start with the excluded bytes. */
+static const char *skip_name(const char *at)
+{
+    while (*at && !strchr("\xc2\xe2\xef", *at) &&
+           ((unsigned char)*at >= 0x80 || strchr(NAME_CHARS ".-[]", *at)))
+        at++;
+    return at;
+}
+
 /* Append the value that starts with the quote at `at`. Return what follows it, or NULL. */
 static const char *read_quoted(const char *at, struct buffer *out)
 {
@@ -134,11 +159,10 @@ static const char *read_unquoted(const char *at, struct buffer *out)
 {
     size_t line_len = strcspn(at, "\n");
     const char *comment = memmem(at, line_len, " #", 2);
-    size_t len = comment ? (size_t)(comment - at) : line_len;
+    scope(text_free) char *value =
+        mem_format("%.*s", (int)(comment ? (size_t)(comment - at) : line_len), at);
 
-    while (len > 0 && isspace((unsigned char)at[len - 1]))
-        len--;
-    buffer_append(out, at, len);
+    buffer_append_text(out, typed_trim(value));
     return at + line_len;
 }
 
@@ -149,21 +173,23 @@ static const char *read_assignment(struct project *project, const char *origin, 
     scope(buffer_fini) struct buffer value = {0};
     const char *name, *end;
 
-    if (text_starts_with(at, "export") && isblank((unsigned char)at[strlen("export")]))
-        at += strlen("export") + strspn(at + strlen("export"), BLANKS);
-    name = pool_format(project, "%.*s", (int)strspn(at, NAME_CHARS ".-[]"), at);
-    at += strlen(name) + strspn(at + strlen(name), BLANKS);
+    if (text_starts_with(at, "export") &&
+        skip_blanks(at + strlen("export")) > at + strlen("export"))
+        at = skip_blanks(at + strlen("export"));
+    name = pool_format(project, "%.*s", (int)(skip_name(at) - at), at);
+    at = skip_blanks(at + strlen(name));
     if (!*at || *at == '\n') {
         set_text(out, name, variable_get(project, NULL, name));
         return at;
     }
     if (!*name || !strchr("=:", *at++))
-        return project_error(project, origin, "expected NAME=VALUE");
+        return project_error(project, origin,
+                             "expected NAME=VALUE, with a name of letters, digits and _");
     if (is_raw) {
         json_object_set_new(out, name, json_stringn(at, strcspn(at, "\n")));
         return strchrnul(at, '\n');
     }
-    at += strspn(at, BLANKS);
+    at = skip_blanks(at);
     end = *at == '"' || *at == '\'' ? read_quoted(at, &value) : read_unquoted(at, &value);
     if (!end)
         return project_error(project, origin, "the value of %s lacks its closing quote", name);
@@ -184,14 +210,22 @@ void variables_parse(struct project *project, const char *path, const char *text
         if (!text_starts_with(at, "\r\n"))
             buffer_append(&lines, *at == '\r' ? "\n" : at, 1);
     at = counted = buffer_text(&lines);
-    while (at && *(at += strspn(at, BLANKS "\n")) &&
-           project_expand(project, path, VARIABLE_BYTES)) {
+    while (at && *(at = skip_spaces(at)) && project_expand(project, path, VARIABLE_BYTES)) {
         while (counted < at)
             line += *counted++ == '\n';
         at = *at == '#' ? strchr(at, '\n')
                         : read_assignment(project, pool_format(project, "%s:%zu", path, line), at,
                                           is_raw, out);
     }
+}
+
+static size_t line_at(const char *text, size_t offset)
+{
+    size_t line = 1;
+
+    for (size_t i = 0; i < offset; i++)
+        line += text[i] == '\n';
+    return line;
 }
 
 void variables_read(struct project *project, const char *origin, const char *path, bool is_raw,
@@ -204,7 +238,8 @@ void variables_read(struct project *project, const char *origin, const char *pat
     if (error)
         project_error(project, origin, "cannot read %s: %s", path, error);
     else if (utf8_length(buffer_text(&text)) != text.len)
-        project_error(project, origin, "%s must be saved as UTF-8", path);
+        project_error(project, origin, "%s must be saved as UTF-8: see line %zu", path,
+                      line_at(buffer_text(&text), utf8_length(buffer_text(&text))));
     else if (project_expand(project, origin, text.len))
         variables_parse(project, path, buffer_text(&text), is_raw, out);
 }
