@@ -6,6 +6,7 @@
 #include "server/base/must.h"
 #include "server/net/address.h"
 #include "server/net/handshake_queue.h"
+#include "server/net/occupancy.h"
 #include "server/net/stream.h"
 #include "server/net/tcp.h"
 #include "server/system/log.h"
@@ -14,9 +15,10 @@ struct listener {
     struct listener_config config;
     uv_tcp_t tcp;
     struct handshake_queue handshakes;
+    struct occupancy occupancy;
     unsigned accepted; /* Streams that have not been freed yet; they point to the listener. */
     bool is_closed;
-    bool is_full; /* The limit was reached, and that has been logged. */
+    struct log_quota full_warnings;
     void (*closed)(void *context);
     void *closed_context;
 };
@@ -33,20 +35,24 @@ static void on_stream_freed(void *context)
 
     must(listener->accepted > 0);
     listener->accepted--;
-    if (listener->accepted < listener->config.connections_max)
-        listener->is_full = false;
     listener_release(listener);
 }
 
-static void reject(struct listener *listener, struct stream *stream)
+static void admit(struct listener *listener, struct stream *stream)
 {
+    const bool is_full = listener->accepted++ >= listener->config.connections_max;
     char peer[ADDRESS_TEXT];
+    uint64_t suppressed;
 
-    if (!listener->is_full)
-        log_warning("net.full port=%u connections=%u peer=%s", listener_port(listener),
-                    listener->config.connections_max, address_format(stream_peer(stream), peer));
-    listener->is_full = true;
-    stream_close(stream, NULL, NULL);
+    if (is_full &&
+        log_quota_admits(&listener->full_warnings, uv_now(listener->tcp.loop), &suppressed))
+        log_warning("net.full port=%u connections=%u peer=%s unsaid=%llu", listener_port(listener),
+                    listener->config.connections_max, address_format(stream_peer(stream), peer),
+                    (unsigned long long)suppressed);
+    if (stream_occupy(stream, &listener->occupancy, is_full))
+        listener->config.accepted(listener->config.context, stream);
+    else
+        stream_close(stream, NULL, NULL);
 }
 
 static void on_connection(uv_stream_t *tcp, int status)
@@ -65,10 +71,7 @@ static void on_connection(uv_stream_t *tcp, int status)
     if (listener->config.on_backlog &&
         tcp_accept_queue_length(&listener->tcp) > HANDSHAKES_PER_ITERATION)
         listener->config.on_backlog(listener->config.context);
-    if (listener->accepted++ >= listener->config.connections_max)
-        reject(listener, stream);
-    else
-        listener->config.accepted(listener->config.context, stream);
+    admit(listener, stream);
 }
 
 static void on_listener_closed(uv_handle_t *handle)
@@ -120,6 +123,7 @@ int listener_open(uv_loop_t *loop, const struct listener_config *config, struct 
     listener->config.at = NULL; /* Borrowed during this call only. */
     listener->tcp.data = listener;
     handshake_queue_init(&listener->handshakes, loop);
+    occupancy_init(&listener->occupancy);
     r = bind_or_adopt(listener, config);
     if (r == 0)
         r = uv_listen((uv_stream_t *)&listener->tcp, SOMAXCONN, on_connection);

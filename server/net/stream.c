@@ -10,6 +10,7 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/net/handshake_queue.h"
+#include "server/net/occupancy.h"
 #include "server/net/output_queue.h"
 #include "server/net/owner.h"
 #include "server/net/tcp.h"
@@ -40,6 +41,7 @@ struct stream {
     struct handshake_queue *queue; /* NULL once the handshake may start. */
     struct queued_handshake queued;
     struct buffer hello; /* What the client has sent until then. */
+    struct occupant occupant;
     struct output_queue out;
     int reason;        /* Why it ended; the owner may not have been notified yet. */
     bool is_connected; /* TCP is connected. */
@@ -232,6 +234,8 @@ static void stream_opened(struct stream *stream)
 {
     stream->is_open = true;
     uv_timer_stop(&stream->timer);
+    if (stream_identity(stream))
+        occupancy_remove(&stream->occupant);
     if (stream->out.waiting.count > 0 || stream->wants_writable)
         schedule(stream);
     if (stream->owner.opened)
@@ -473,6 +477,21 @@ int stream_accept(uv_tcp_t *listening, const struct listener_config *config,
     return 0;
 }
 
+bool stream_occupy(struct stream *stream, struct occupancy *occupancy, bool is_full)
+{
+    struct stream *evicted;
+
+    occupancy_add(occupancy, &stream->occupant, &stream->peer);
+    if (!is_full)
+        return true;
+    evicted = list_entry(occupancy_evict(occupancy, &stream->occupant), struct stream, occupant);
+    if (evicted == stream)
+        return false;
+    stream_end(evicted, -EBUSY);
+    schedule(evicted);
+    return true;
+}
+
 void stream_own(struct stream *stream, const struct stream_owner *owner)
 {
     must(stream->on_freed);
@@ -504,6 +523,7 @@ void stream_close(struct stream *stream, void (*closed)(void *context), void *co
     stream->closed = closed;
     stream->closed_context = context;
     list_remove(&stream->queued.link);
+    occupancy_remove(&stream->occupant);
     uv_close((uv_handle_t *)&stream->tcp, handle_closed);
     uv_close((uv_handle_t *)&stream->idle, handle_closed);
     uv_close((uv_handle_t *)&stream->timer, handle_closed);

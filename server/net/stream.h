@@ -28,6 +28,7 @@
 struct stream;
 struct handshake_queue;
 struct listener;
+struct occupancy;
 
 enum {
     /* A connection ends when data was not acknowledged for this long, or TCP's keepalive probes get
@@ -135,9 +136,11 @@ struct listener_config {
     struct tls_identity *tls;
     /* As in tls_accept(). In addition, handshakes wait for their turn (handshake_queue.h). */
     bool is_rpc;
-    bool is_for_owner;        /* Connections of other users (owner.h) are closed immediately. */
-    uint64_t handshake_ms;    /* Handshake timeout; 0 means TLS_HANDSHAKE_MS. */
-    unsigned connections_max; /* Further connections are closed immediately. */
+    bool is_for_owner;     /* Connections of other users (owner.h) are closed immediately. */
+    uint64_t handshake_ms; /* Handshake timeout; 0 means TLS_HANDSHAKE_MS. */
+    /* A further connection is closed immediately, or one of a client that has more ends with -EBUSY
+     * (occupancy.h). Connections with an identity neither count for their client nor are ended. */
+    unsigned connections_max;
     /* The callback must call stream_own() or stream_close(). */
     void (*accepted)(void *context, struct stream *stream);
     /* Called while clients arrive faster than one loop iteration admits them. May be NULL. */
@@ -158,3 +161,7 @@ uint16_t listener_port(const struct listener *listener);
 int stream_accept(uv_tcp_t *listening, const struct listener_config *config,
                   struct handshake_queue *queue, void (*on_freed)(void *context), void *context,
                   struct stream **out);
+
+/* For listener.c: count an accepted stream until it is closed or has an identity. If the listener
+ * is full, end another stream in its favour, or else return false. */
+bool stream_occupy(struct stream *stream, struct occupancy *occupancy, bool is_full);

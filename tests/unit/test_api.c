@@ -332,39 +332,82 @@ TEST(many_concurrent_clients_all_get_responses)
 
 enum { TOO_MANY = LIMIT_API_CONNECTIONS + 100 };
 
-static bool is_answered(int fd, int timeout_ms)
-{
-    struct pollfd waiting = {.fd = fd, .events = POLLIN};
+/* What a client sends on the connections that it holds. */
+static const char *const holds[] = {
+    "",
+    "GET /cais/sta",
+    "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{",
+};
 
-    return poll(&waiting, 1, timeout_ms) == 1;
+static int dial_from_another_address(void)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK + 1)};
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){.tv_sec = HANG_S},
+               sizeof(struct timeval));
+    ck_assert_int_eq(bind(fd, (const struct sockaddr *)&at, sizeof at), 0);
+    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    at.sin_port = htons(api_port(world.api));
+    ck_assert_int_eq(connect(fd, (const struct sockaddr *)&at, sizeof at), 0);
+    return fd;
 }
 
-TEST(a_client_over_the_connection_limit_waits_for_a_free_slot)
+static void check_served(int fd)
+{
+    struct reply reply;
+
+    send_request(fd, "GET /cais/status HTTP/1.1\r\n", "", 0);
+    reply = read_reply(fd);
+    ck_assert_int_eq(reply.status, 200);
+    free(reply.body);
+}
+
+static void raise_file_limit(void)
 {
     /* Both ends of each connection are in this process. */
     const rlim_t max_files = 2 * (rlim_t)LIMIT_API_CONNECTIONS + 1024;
-    struct rlimit files = {max_files, max_files};
-    int fds[TOO_MANY], answered = 0;
 
-    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){max_files, max_files}), 0);
+}
+
+TEST(one_client_cannot_hold_all_connections, .rows = ROWS(holds))
+{
+    int fds[TOO_MANY], earlier = dial_from_another_address(), later;
+
+    raise_file_limit();
     for (int i = 0; i < TOO_MANY; i++) {
         fds[i] = dial();
-        send_request(fds[i], "GET /cais/status HTTP/1.1\r\n", "", 0);
+        send_all(fds[i], holds[_i], strlen(holds[_i]));
     }
-    for (int i = 0; i < (int)LIMIT_API_CONNECTIONS; i++)
-        ck_assert(is_answered(fds[i], HANG_MS));
-    for (int i = LIMIT_API_CONNECTIONS; i < TOO_MANY; i++)
-        answered += is_answered(fds[i], 0);
-    ck_assert_int_eq(answered, 0);
-    for (int i = 0; i < TOO_MANY - (int)LIMIT_API_CONNECTIONS; i++)
+    later = dial_from_another_address();
+    check_served(later);
+    check_served(earlier);
+    close(later);
+    close(earlier);
+    for (int i = 0; i < TOO_MANY; i++)
         close(fds[i]);
-    for (int i = LIMIT_API_CONNECTIONS; i < TOO_MANY; i++) {
-        struct reply reply = read_reply(fds[i]);
+}
 
-        ck_assert_int_eq(reply.status, 200);
-        free(reply.body);
-    }
-    for (int i = TOO_MANY - (int)LIMIT_API_CONNECTIONS; i < TOO_MANY; i++)
+TEST(a_proxy_may_use_all_connections_and_loses_an_idle_one_first)
+{
+    static const char head[] =
+        "POST / HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n";
+    char proceed[sizeof "HTTP/1.1 100 Continue\r\n\r\n" - 1];
+    int fds[LIMIT_API_CONNECTIONS + 1];
+
+    raise_file_limit();
+    fds[0] = dial();
+    send_all(fds[0], head, strlen(head));
+    ck_assert_int_eq(recv(fds[0], proceed, sizeof proceed, MSG_WAITALL), sizeof proceed);
+    for (size_t i = 1; i <= LIMIT_API_CONNECTIONS; i++)
+        fds[i] = dial();
+    check_served(fds[LIMIT_API_CONNECTIONS]);
+    ck_assert_int_eq(recv(fds[1], proceed, 1, 0), 0);
+    check_served(fds[2]);
+    send_all(fds[0], "{}", 2);
+    ck_assert_int_eq(recv(fds[0], proceed, 1, 0), 1);
+    for (size_t i = 0; i <= LIMIT_API_CONNECTIONS; i++)
         close(fds[i]);
 }
 

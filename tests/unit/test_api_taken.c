@@ -65,7 +65,7 @@ TEST(closing_the_api_closes_its_open_connections)
     close(silent);
 }
 
-TEST(all_places_are_all)
+TEST(a_connection_over_the_limit_displaces_the_oldest)
 {
     /* This process holds both ends. */
     const rlim_t max_files = 2 * (rlim_t)LIMIT_API_CONNECTIONS + 1024;
@@ -79,7 +79,8 @@ TEST(all_places_are_all)
         ck_assert(api_adopt_connection(world.api, ends[1]));
     }
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
-    ck_assert(!api_adopt_connection(world.api, ends[1]));
+    ck_assert(api_adopt_connection(world.api, ends[1]));
+    ck_assert_int_eq(recv(fds[0], &(char){0}, 1, 0), 0);
     close(ends[0]);
     for (size_t i = 0; i < LIMIT_API_CONNECTIONS; i++)
         close(fds[i]);

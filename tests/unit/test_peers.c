@@ -29,6 +29,7 @@ struct side {
 
 /* A connection that is not one of ours. */
 struct stranger {
+    const struct sockaddr_storage *source; /* May be NULL. */
     struct stream *stream;
     int ended;
 };
@@ -167,6 +168,7 @@ static void stranger_dial(struct stranger *stranger, struct bytes bytes)
 {
     struct stream_connect_config config = {
         .to = &addresses[0],
+        .source = stranger->source,
         .owner = {.received = stranger_received, .ended = stranger_ended, .context = stranger},
     };
 
@@ -373,6 +375,18 @@ TEST(silent_connections_keep_no_peer_out)
     loop_until(strangers[0].ended == 1); /* The oldest was evicted. */
     side_open(1);
     loop_until(ping_gets_through(1));
+}
+
+TEST(silent_connections_displace_none_of_another_address)
+{
+    struct sockaddr_storage source;
+
+    ck_assert_int_eq(address_parse("127.1.2.3:0", &source, NULL), 0);
+    strangers[0].source = &source;
+    for (size_t i = 0; i <= LIMIT_MANAGERS + 1; i++)
+        stranger_dial(&strangers[i], (struct bytes){0});
+    loop_until(strangers[1].ended == 1 && strangers[2].ended == 1);
+    ck_assert(!strangers[0].ended);
 }
 
 TEST(members_are_dialled_and_frames_from_others_are_dropped)

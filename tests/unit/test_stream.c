@@ -196,6 +196,44 @@ TEST(connections_beyond_the_limit_are_closed_until_one_ends, .in = "connections"
     loop_until(second.closed && third.closed);
 }
 
+static struct end crowd[3];
+
+static void accept_into_crowd(void *context, struct stream *stream)
+{
+    struct end *end = &crowd[accepted++];
+    struct stream_owner owner = owner_of(end);
+
+    (void)context;
+    end->stream = stream;
+    stream_own(stream, &owner);
+}
+
+TEST(a_client_that_holds_all_connections_loses_one_to_another, .in = "connections")
+{
+    struct listener_config config = {
+        .at = &here, .connections_max = 2, .accepted = accept_into_crowd};
+    struct sockaddr_storage source;
+    struct listener *full;
+    int held[2];
+
+    address_set_port(&here, 0);
+    ck_assert_int_eq(listener_open(&loop, &config, &full), 0);
+    address_set_port(&here, listener_port(full));
+    for (int i = 0; i < 2; i++)
+        held[i] = raw_connect();
+    ck_assert_int_eq(address_parse("127.1.2.3:0", &source, NULL), 0);
+    ck_assert_int_eq(try_connect(here, &source, HANG_MS, &near), 0);
+    loop_until(accepted == 3 && crowd[0].reason);
+    ck_assert_int_eq(crowd[0].reason, -EBUSY);
+    ck_assert(!crowd[1].reason && !crowd[2].reason);
+    listener_close(full, NULL, NULL);
+    for (int i = 0; i < 3; i++)
+        end_close(&crowd[i]);
+    loop_until(crowd[0].closed && crowd[1].closed && crowd[2].closed);
+    for (int i = 0; i < 2; i++)
+        close(held[i]);
+}
+
 TEST(a_peer_that_does_not_read_meets_the_bound_of_the_queue)
 {
     static uint8_t block[1 << 20];

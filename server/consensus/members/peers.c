@@ -24,6 +24,7 @@ struct incoming {
     struct peers *peers;
     struct stream *stream;
     struct frame_reader reader;
+    struct occupant occupant;
     uint64_t from;    /* 0 until its Hello arrives. */
     uint64_t join_id; /* Identifies a join request, for peers_answer(). */
 };
@@ -72,6 +73,7 @@ static void notify_hello(const struct peers *peers, uint64_t peer, const Peer__H
 static void incoming_close(struct incoming *incoming)
 {
     list_remove(&incoming->on_peers);
+    occupancy_remove(&incoming->occupant);
     if (incoming->from != 0 && !is_connected(incoming->peers, incoming->from))
         notify_hello(incoming->peers, incoming->from, NULL);
     stream_close(incoming->stream, NULL, NULL);
@@ -203,6 +205,7 @@ static int handle_hello(struct incoming *incoming, const Peer__PeerFrame *frame)
     if (r < 0)
         return r;
     incoming->from = frame->from;
+    occupancy_remove(&incoming->occupant);
     close_older(incoming);
     /* It gets no responses without the outgoing link. */
     peer_link_redial_now(incoming->peers, frame->from);
@@ -289,22 +292,15 @@ void peers_answer(struct peers *peers, uint64_t join_id, struct bytes packed)
     }
 }
 
-/* Connections without a Hello must not lock managers out, so close the oldest of them. */
-static void evict_unidentified(struct peers *peers)
+/* Connections without a Hello must not lock managers out, so one of them makes way for a new one.
+ * They all count as idle, so it is never the new one. */
+static void add_unidentified(struct peers *peers, struct incoming *incoming)
 {
-    struct incoming *oldest = NULL;
-    unsigned unidentified = 0;
-
-    list_each (at, &peers->incoming) {
-        struct incoming *other = list_entry(at, struct incoming, on_peers);
-
-        if (other->from != 0)
-            continue;
-        unidentified++;
-        oldest = oldest ? oldest : other;
-    }
-    if (unidentified >= UNIDENTIFIED_MAX)
-        incoming_close(oldest);
+    incoming->occupant.is_idle = true;
+    occupancy_add(&peers->unidentified, &incoming->occupant, stream_peer(incoming->stream));
+    if (peers->unidentified.count > UNIDENTIFIED_MAX)
+        incoming_close(list_entry(occupancy_evict(&peers->unidentified, &incoming->occupant),
+                                  struct incoming, occupant));
 }
 
 static void on_accepted(void *context, struct stream *stream)
@@ -314,11 +310,11 @@ static void on_accepted(void *context, struct stream *stream)
     struct stream_owner owner = {
         .received = incoming_received, .ended = incoming_ended, .context = incoming};
 
-    evict_unidentified(peers);
     incoming->peers = peers;
     incoming->stream = stream;
     list_append(&peers->incoming, &incoming->on_peers);
     stream_own(stream, &owner);
+    add_unidentified(peers, incoming);
 }
 
 /* ---- members */
@@ -384,6 +380,7 @@ int peers_open(uv_loop_t *loop, const struct peers_config *config, struct peers 
     peers->loop = loop;
     list_init(&peers->links);
     list_init(&peers->incoming);
+    occupancy_init(&peers->unidentified);
     r = listener_open(loop, &listening, &peers->listener);
     if (r < 0) {
         free(peers);

@@ -7,6 +7,7 @@
 #include "server/base/list.h"
 #include "server/consensus/members/peers.h"
 #include "server/net/grpc/frame.h"
+#include "server/net/occupancy.h"
 #include "server/net/stream.h"
 #include "server/system/log.h"
 
@@ -34,6 +35,7 @@ struct peers {
     struct listener *listener;
     struct list links;
     struct list incoming;
+    struct occupancy unidentified; /* The incoming connections without a Hello. */
     struct member members[LIMIT_MANAGERS];
     size_t member_count;
     uint64_t last_join_id;    /* The id of the last join request. */

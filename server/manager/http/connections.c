@@ -18,6 +18,8 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/net/address.h"
+#include "server/net/occupancy.h"
 #include "server/net/tls/pem.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
@@ -29,6 +31,10 @@ enum {
     SPREAD_CLIENTS = 1024,
     NO_FD_RETRY_MS = 100,  /* Retry delay after running out of file descriptors. */
     START_RETRY_MS = 5000, /* Retry delay after a daemon pool failed to start. */
+    /* Accepting pauses after this many, so that a flood delays nothing else. */
+    ACCEPTS_PER_POLL = 64,
+    /* Accepting also pauses while this many are closing. Adopted connections may use the rest. */
+    CLOSING_MAX = API_LISTENER_CLOSING_MAX / 2,
     SOCKET_COUNT = 1 + LIMIT_FLOATING_ADDRESSES,
 };
 
@@ -53,6 +59,12 @@ struct new_connection {
     socklen_t from_len;
 };
 
+/* An open connection, from its admission until just before its descriptor is closed. */
+struct open_connection {
+    struct occupant occupant;
+    int fd;
+};
+
 struct api_listener {
     struct api_listener_config config;
     pthread_t thread;
@@ -60,14 +72,18 @@ struct api_listener {
     atomic_bool is_shut_down;
     size_t cpu_count;
     int wake; /* An eventfd, signalled on shutdown and when a slot becomes free. */
-    atomic_uint connection_count; /* Includes new connections that have sent nothing yet. */
+    atomic_uint connection_count; /* Includes new connections, and displaced ones. */
     pthread_mutex_t lock;
     /* Descriptors from api_listener_adopt(), queued for the thread. Guarded by `lock`. */
     int *adopted;
     size_t adopted_count;
     int sockets[SOCKET_COUNT]; /* That of `config`, then the extra ones or -1. Guarded by `lock`. */
+    struct occupancy occupancy; /* Guarded by `lock`, like the next two. */
+    struct open_connection **by_fd;
+    size_t by_fd_count;
 
     /* Private to the accept thread. */
+    struct log_quota full_warnings;
     struct new_connection *new_connections; /* In order of arrival. */
     size_t new_connection_count;
     struct pollfd *poll_fds; /* WAKE, then one for each socket and each new connection. */
@@ -209,17 +225,86 @@ static void wake(struct api_listener *api_listener)
     must_do(eventfd_write(api_listener->wake, 1) == 0);
 }
 
+/* Return the number of connections at which accepting pauses. */
+static unsigned accept_limit(const struct api_listener *api_listener)
+{
+    return api_listener->config.max_connections + CLOSING_MAX;
+}
+
 static void release_slot(struct api_listener *api_listener)
 {
-    if (atomic_fetch_sub(&api_listener->connection_count, 1) ==
-        api_listener->config.max_connections)
+    if (atomic_fetch_sub(&api_listener->connection_count, 1) == accept_limit(api_listener))
         wake(api_listener);
+}
+
+static void log_full(struct api_listener *api_listener, const struct sockaddr_storage *from)
+{
+    char peer[ADDRESS_TEXT];
+    uint64_t suppressed;
+
+    if (log_quota_admits(&api_listener->full_warnings, clock_steady_ms(), &suppressed))
+        log_warning("net.full port=%u connections=%u peer=%s unsaid=%llu",
+                    api_listener_port(api_listener), api_listener->config.max_connections,
+                    from->ss_family == AF_UNIX ? "task" : address_format(from, peer),
+                    (unsigned long long)suppressed);
+}
+
+/* Count a connection, and displace one if there are too many. That one is only shut down, and the
+ * thread that serves it then closes it. */
+static void admit(struct api_listener *api_listener, int fd, const struct sockaddr_storage *from)
+{
+    struct open_connection *connection = mem_new(struct open_connection);
+    bool is_over_limit;
+
+    connection->fd = fd;
+    connection->occupant.is_idle = true;
+    pthread_mutex_lock(&api_listener->lock);
+    if ((size_t)fd >= api_listener->by_fd_count)
+        api_listener->by_fd =
+            mem_resize(api_listener->by_fd, (size_t)fd + 1, sizeof(struct open_connection *));
+    while (api_listener->by_fd_count <= (size_t)fd)
+        api_listener->by_fd[api_listener->by_fd_count++] = NULL;
+    api_listener->by_fd[fd] = connection;
+    occupancy_add(&api_listener->occupancy, &connection->occupant, from);
+    is_over_limit = api_listener->occupancy.count > api_listener->config.max_connections;
+    if (is_over_limit) {
+        struct occupant *evicted = occupancy_evict(&api_listener->occupancy, &connection->occupant);
+
+        shutdown(list_entry(evicted, struct open_connection, occupant)->fd, SHUT_RDWR);
+    }
+    pthread_mutex_unlock(&api_listener->lock);
+    if (is_over_limit)
+        log_full(api_listener, from);
+}
+
+static struct open_connection *find_open(struct api_listener *api_listener, int fd)
+{
+    struct open_connection *connection;
+
+    pthread_mutex_lock(&api_listener->lock);
+    connection = api_listener->by_fd[fd];
+    pthread_mutex_unlock(&api_listener->lock);
+    return connection;
+}
+
+/* Undo admit(). Call this before the descriptor can be reused for another connection. */
+static void forget(struct api_listener *api_listener, int fd)
+{
+    struct open_connection *connection;
+
+    pthread_mutex_lock(&api_listener->lock);
+    connection = steal(api_listener->by_fd[fd]);
+    if (connection)
+        occupancy_remove(&connection->occupant);
+    pthread_mutex_unlock(&api_listener->lock);
+    free(connection);
 }
 
 /* Account for a closed connection. libmicrohttpd does not report a client for which it ran out of
  * memory, so that slot leaks; but the process is then about to exit. */
-static void on_client_closed(struct server_thread *server_thread)
+static void on_client_closed(struct server_thread *server_thread, int fd)
 {
+    forget(server_thread->api_listener, fd);
     atomic_fetch_sub(&server_thread->clients, 1);
     release_slot(server_thread->api_listener);
 }
@@ -227,20 +312,31 @@ static void on_client_closed(struct server_thread *server_thread)
 void api_listener_notify(void *server_thread, struct MHD_Connection *connection,
                          void **socket_context, enum MHD_ConnectionNotificationCode what)
 {
-    const struct api_listener_config *config =
-        &((struct server_thread *)server_thread)->api_listener->config;
+    struct api_listener *api_listener = ((struct server_thread *)server_thread)->api_listener;
+    int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 
-    (void)connection;
-    (void)socket_context;
-    if (what != MHD_CONNECTION_NOTIFY_CLOSED)
+    if (what == MHD_CONNECTION_NOTIFY_STARTED) {
+        *socket_context = find_open(api_listener, fd);
         return;
-    if (config->closing)
-        config->closing(config->context);
-    on_client_closed(server_thread);
+    }
+    if (api_listener->config.closing)
+        api_listener->config.closing(api_listener->config.context);
+    *socket_context = NULL;
+    on_client_closed(server_thread, fd);
+}
+
+void api_listener_set_idle(struct MHD_Connection *connection, bool is_idle)
+{
+    struct open_connection *open_connection =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+
+    if (open_connection)
+        open_connection->occupant.is_idle = is_idle;
 }
 
 static void reject(struct api_listener *api_listener, int fd)
 {
+    forget(api_listener, fd);
     close(fd);
     release_slot(api_listener);
 }
@@ -261,7 +357,7 @@ static void hand_over(struct api_listener *api_listener,
     if (MHD_add_connection(server_thread->daemon, new_connection->fd,
                            (const struct sockaddr *)&new_connection->from,
                            new_connection->from_len) != MHD_YES)
-        on_client_closed(server_thread); /* The library has closed it. */
+        on_client_closed(server_thread, new_connection->fd); /* The library has closed it. */
 }
 
 /* Return false if the client has still sent nothing. */
@@ -302,6 +398,7 @@ static void dispatch_new_connections(struct api_listener *api_listener)
 static void add_connection(struct api_listener *api_listener, struct new_connection *new_connection)
 {
     new_connection->until_ms = clock_steady_ms() + api_listener->config.first_byte_timeout_ms;
+    admit(api_listener, new_connection->fd, &new_connection->from);
     if (try_dispatch(api_listener, new_connection))
         return;
     api_listener->new_connections =
@@ -328,12 +425,12 @@ static void add_adopted(struct api_listener *api_listener)
     free(adopted);
 }
 
-/* Reserve a connection slot, unless all are in use. */
-static bool reserve_slot(struct api_listener *api_listener)
+/* Reserve a connection slot, unless `limit` are in use. */
+static bool reserve_slot(struct api_listener *api_listener, unsigned limit)
 {
     unsigned connection_count = atomic_load(&api_listener->connection_count);
 
-    while (connection_count < api_listener->config.max_connections)
+    while (connection_count < limit)
         if (atomic_compare_exchange_weak(&api_listener->connection_count, &connection_count,
                                          connection_count + 1))
             return true;
@@ -342,7 +439,8 @@ static bool reserve_slot(struct api_listener *api_listener)
 
 bool api_listener_adopt(struct api_listener *api_listener, int fd)
 {
-    if (!reserve_slot(api_listener)) {
+    if (!reserve_slot(api_listener,
+                      api_listener->config.max_connections + API_LISTENER_CLOSING_MAX)) {
         close(fd);
         return false;
     }
@@ -371,7 +469,7 @@ static int accept_one(struct api_listener *api_listener, size_t index)
     struct new_connection new_connection = {.from_len = sizeof new_connection.from};
     int r;
 
-    if (!reserve_slot(api_listener))
+    if (!reserve_slot(api_listener, accept_limit(api_listener)))
         return -EAGAIN;
     pthread_mutex_lock(&api_listener->lock);
     new_connection.fd =
@@ -389,14 +487,14 @@ static int accept_one(struct api_listener *api_listener, size_t index)
 
 static bool is_full(struct api_listener *api_listener)
 {
-    return atomic_load(&api_listener->connection_count) >= api_listener->config.max_connections;
+    return atomic_load(&api_listener->connection_count) >= accept_limit(api_listener);
 }
 
-static void accept_all(struct api_listener *api_listener, size_t index)
+static void accept_some(struct api_listener *api_listener, size_t index)
 {
     int r = 0;
 
-    while (r == 0)
+    for (int i = 0; r == 0 && i < ACCEPTS_PER_POLL; i++)
         r = accept_one(api_listener, index);
     if (r == -EMFILE || r == -ENFILE)
         poll(api_listener->poll_fds, 1, NO_FD_RETRY_MS);
@@ -438,7 +536,7 @@ static void *thread_main(void *context)
         add_adopted(api_listener);
         for (size_t i = 0; i < SOCKET_COUNT; i++)
             if (api_listener->poll_fds[SOCKETS + i].revents)
-                accept_all(api_listener, i);
+                accept_some(api_listener, i);
         stop_old_pools(api_listener);
     }
     return NULL;
@@ -467,6 +565,7 @@ int api_listener_open(const struct api_listener_config *config, struct api_liste
     for (size_t i = 0; i < SOCKET_COUNT; i++)
         api_listener->sockets[i] = i == 0 ? config->socket : -1;
     must_succeed(pthread_mutex_init(&api_listener->lock, NULL));
+    occupancy_init(&api_listener->occupancy);
     api_listener->cpu_count = (size_t)get_nprocs();
     api_listener->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     r = begin(api_listener);
@@ -513,6 +612,9 @@ void api_listener_free(struct api_listener *api_listener)
         close(api_listener->new_connections[i].fd);
     for (size_t i = 0; i < api_listener->adopted_count; i++)
         close(api_listener->adopted[i]);
+    for (size_t fd = 0; fd < api_listener->by_fd_count; fd++)
+        forget(api_listener, (int)fd);
+    free(api_listener->by_fd);
     free(api_listener->adopted);
     pthread_mutex_destroy(&api_listener->lock);
     free(api_listener->old_pools);

@@ -56,7 +56,9 @@ enum {
     DISCARD_FACTOR = 8,
 };
 
-static_assert(LIMIT_API_CONNECTIONS / API_LISTENER_THREADS + 2 < CLIENTS_MAX, "too few threads");
+static_assert((LIMIT_API_CONNECTIONS + API_LISTENER_CLOSING_MAX) / API_LISTENER_THREADS + 2 <
+                  CLIENTS_MAX,
+              "too few threads");
 
 /* ---- the api struct, shared by its owner and the calls in the core */
 
@@ -434,8 +436,8 @@ static void exchange_ended(void *context, struct MHD_Connection *connection, voi
     struct http_exchange *exchange = *request_context;
 
     (void)context;
-    (void)connection;
     (void)how;
+    api_listener_set_idle(connection, true);
     if (!exchange)
         return;
     must(exchange->state != EXCHANGE_WAITING && exchange->state != EXCHANGE_QUEUED);
@@ -524,6 +526,7 @@ static enum MHD_Result begin(struct http_exchange *exchange, const char *method)
     enum MHD_Result result = MHD_YES;
 
     exchange->method = method;
+    api_listener_set_idle(exchange->connection, false);
     if (refusal)
         return answer_http(exchange, MHD_HTTP_FORBIDDEN, "AccessDeniedException", refusal, NULL);
     if (!exchange_admit_headers(exchange))
