@@ -132,10 +132,15 @@ class Store(http.server.BaseHTTPRequestHandler):
 class Site:
     def __init__(self, managers, store):
         self.managers, self.name, self.store = managers, managers.leader(), store
-        self.iam = managers.client(self.name, service="iam")
+        operator = self.create_key("operator")
+        self.iam = managers.client(self.name, service="iam", keys=dict(zip(("aws_access_key_id", "aws_secret_access_key"), operator)))
         self.iam.create_user(UserName="eve")
         key = self.iam.create_access_key(UserName="eve")["AccessKey"]
         self.eve = key["AccessKeyId"], key["SecretAccessKey"]
+
+    def create_key(self, *words):
+        made = json.loads(self.managers.run_cais(self.name, "keys", "create", *words, "--json"))
+        return made["key"]["id"], made["secret"]
 
     def send(self, row, keys=("any", "key")):
         """Return the status. Afterwards store.bodies has what the store got for this request."""
@@ -168,11 +173,13 @@ class Site:
 
 
 @contextlib.contextmanager
-def open_site(path, name, keys_line):
+def open_site(path, name, keys_line, any_key=True):
     (path / "keys").touch(0o600)
     (path / "keys").write_text(f"aws_access_key_id = a\naws_secret_access_key = b\n{keys_line}\n")
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Store) as store, contextlib.closing(Managers(path)) as managers:
         threading.Thread(target=store.serve_forever).start()
+        if not any_key:
+            managers.signing = []
         try:
             managers.bootstrap(name, "a", "--s3", f"http://127.0.0.1:{store.server_port}", "--s3-keys", path / "keys")
             yield Site(managers, store)
@@ -191,6 +198,15 @@ def site(tmp_path_factory):
 def test_every_operation_has_a_row():
     table = (harness.ROOT / "server/services/s3/api/operations.c").read_text().partition("s3_operations[] = {")[2]
     assert sorted(re.findall(r"^    \{\w*\(?(\w*)", table, re.MULTILINE)) == sorted(ROWS)
+
+
+def test_a_read_only_key_lists_objects_but_gets_none(tmp_path):
+    with open_site(tmp_path, "m7", "", any_key=False) as own:
+        viewer = own.create_key("viewer", "--read-only")
+        assert own.send(ROWS["ListObjectsV2"], viewer) == 200
+        for row in (ROWS["GetObject"], ROWS["HeadObject"], ROWS["CopyObject"], Row("GET /shop/key?versionId=1")):
+            assert own.refusal(row, viewer) == 403
+        assert own.send(ROWS["GetObject"], own.create_key("owner")) == 200
 
 
 @pytest.mark.parametrize("name", ROWS)

@@ -188,6 +188,19 @@ static void read_signing(const struct http_exchange *exchange, struct s3_signing
                    (int)parts.region.len, (const char *)parts.region.base);
 }
 
+/* A read-only key may list objects, but not get them: they include environment files. The session
+ * of a worker's link to such a file is also read-only, but is no key. */
+static Command__Problem *check_read_only(const struct caller *caller,
+                                         const struct s3_operation *row)
+{
+    if (caller->kind != CALLER_KEY || !caller->read_only ||
+        !text_equals(row->action, "s3:GetObject"))
+        return NULL;
+    return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
+                       "Access key %s (%s) is read-only: it may list objects, but not call %s.",
+                       caller->key, caller->name, row->operation.name);
+}
+
 static void parse_and_authenticate(void *context)
 {
     struct auth_check *auth_check = context;
@@ -204,6 +217,8 @@ static void parse_and_authenticate(void *context)
     exchange->subject = &proxied->request;
     auth_check->problem =
         caller_problem(exchange, &auth_check->caller, &auth_check->session, signing.key);
+    if (!auth_check->problem)
+        auth_check->problem = check_read_only(&auth_check->caller, proxied->request.row);
     if (auth_check->problem)
         return;
     read_signing(exchange, &signing);
