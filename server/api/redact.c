@@ -7,6 +7,7 @@
 #include "proto/codec/message.h"
 #include "proto/codec/type_cache.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 
 /* Fields that hold names, kinds and the like, in any message. Must be sorted. */
 static const char *const shown[] = {
@@ -268,6 +269,39 @@ static bool redact_value(void *context, void *value, const ProtobufCFieldDescrip
 void redact_secrets(ProtobufCMessage *message)
 {
     walk(message, NULL, redact_value);
+}
+
+/* Fields that hold a string, or messages with a `value`. */
+static const char *const configuration[] = {
+    "driver_opts",
+    "environment",
+    "header_parameters",
+    "input",
+    "input_template",
+    "options",
+    "query_string_parameters",
+    "user_data",
+    NULL,
+};
+
+/* `parent` is the field that holds the value's message, or NULL. */
+static bool redact_configured(void *parent, void *value, const ProtobufCFieldDescriptor *field,
+                              bool is_redacted)
+{
+    const ProtobufCFieldDescriptor *named =
+        parent && text_equals(field->name, "value") ? parent : field;
+
+    (void)is_redacted;
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE)
+        walk(*(ProtobufCMessage **)value, (void *)(uintptr_t)field, redact_configured);
+    else if (field->type == PROTOBUF_C_TYPE_STRING && text_in_list(named->name, configuration))
+        redact_text(value, true);
+    return false;
+}
+
+void redact_configuration(ProtobufCMessage *message)
+{
+    walk(message, NULL, redact_configured);
 }
 
 /* ---- finding quoted secrets */

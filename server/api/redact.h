@@ -19,6 +19,10 @@ enum { SHOWN_TEXT_MAX = 8192 }; /* Large enough for a policy. Longer strings are
 /* Redact a heap-allocated message in place. */
 void redact_secrets(ProtobufCMessage *message);
 
+/* Redact, in a heap-allocated response, only the values in which people pass secrets to their
+ * programs, such as environment variables and user data. Their names stay. */
+void redact_configuration(ProtobufCMessage *message);
+
 /* Return whether this field of this message type is shown. */
 bool is_shown(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *field);
 

@@ -1,4 +1,5 @@
 """API clients sign with access keys that the operator creates, and managers refuse all other requests."""
+import base64
 import datetime
 import json
 import os
@@ -116,6 +117,26 @@ def test_a_read_only_key_changes_nothing_and_reads_no_secret(cluster):
     secrets = cluster.client("m1", keys=keys, service="secretsmanager")
     assert refusal(secrets.get_secret_value, SecretId="db")[0] == "AccessDeniedException"
     assert "read-only" in refusal(cluster.client("m1", keys=keys).execute_command, task="0" * 32, command="sh", interactive=True)[1]
+
+
+def test_a_read_only_key_sees_no_values_in_which_people_pass_secrets(cluster):
+    operator, viewer = make(cluster, "owner"), make(cluster, "viewer", "--read-only")
+    wait_known(cluster, viewer)
+    ecs, ec2, events = (cluster.client("m1", keys=operator, service=name) for name in ("ecs", "ec2", "events"))
+    secret, script = "value-of-the-secret", base64.b64encode(b"echo value-of-the-secret").decode()
+    ecs.register_task_definition(family="db", containerDefinitions=[
+        {"name": "db", "image": "db", "memory": 16, "environment": [{"name": "PASSWORD", "value": secret}]}])
+    ec2.create_launch_template(LaunchTemplateName="machine", LaunchTemplateData={"UserData": script})
+    events.put_rule(Name="db", ScheduleExpression="rate(1 day)")
+    queue = f"arn:aws:sqs:{harness.REGION}:000000000000:db"
+    assert not events.put_targets(Rule="db", Targets=[{"Id": "db", "Arn": queue, "Input": json.dumps(secret)}])["FailedEntryCount"]
+    for service, read, value, name in (
+            ("ecs", lambda client: client.describe_task_definition(taskDefinition="db"), secret, "PASSWORD"),
+            ("ec2", lambda client: client.describe_launch_template_versions(LaunchTemplateName="machine"), script, "UserData"),
+            ("events", lambda client: client.list_targets_by_rule(Rule="db"), secret, queue)):
+        seen = str(read(cluster.client("m1", keys=viewer, service=service)))
+        assert name in seen and value not in seen
+        assert value in str(read(cluster.client("m1", keys=operator, service=service)))
 
 
 def test_the_printed_lines_are_what_the_aws_cli_needs(cluster):

@@ -13,6 +13,7 @@
 #include "server/api/ecs/service/cleared_fields.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/unsupported.h"
+#include "server/api/redact.h"
 #include "server/api/secretsmanager/api.h"
 #include "server/base/err.h"
 #include "server/base/text.h"
@@ -530,6 +531,8 @@ static void render_and_print(void *context)
                            response_output->log_sizes);
     if (pending->rendered == 0 && pending->operation->complete)
         pending->operation->complete(pending->request, pending->response);
+    if (pending->rendered == 0 && pending->caller.read_only)
+        redact_configuration(pending->response);
     if (pending->rendered == 0)
         protocols[response_output->exchange->protocol].print(
             response_output->exchange, pending->response, &response_output->body);
