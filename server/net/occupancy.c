@@ -98,21 +98,21 @@ static struct occupancy_client *find_largest(struct occupancy *occupancy,
     return largest;
 }
 
-static struct occupant *choose(struct occupancy *occupancy, struct occupant *newcomer)
+static struct occupant *choose(struct occupancy *occupancy, struct occupant *newest)
 {
-    struct occupancy_client *largest = find_largest(occupancy, newcomer->client);
+    struct occupancy_client *largest = find_largest(occupancy, newest->client);
 
     list_each (link, &largest->occupants)
         if (list_entry(link, struct occupant, link)->is_idle)
             return list_entry(link, struct occupant, link);
-    if (largest->count > newcomer->client->count)
+    if (largest->count > newest->client->count)
         return list_entry(largest->occupants.next, struct occupant, link);
-    return newcomer;
+    return newest;
 }
 
-struct occupant *occupancy_evict(struct occupancy *occupancy, struct occupant *newcomer)
+struct occupant *occupancy_evict(struct occupancy *occupancy, struct occupant *newest)
 {
-    struct occupant *chosen = choose(occupancy, newcomer);
+    struct occupant *chosen = choose(occupancy, newest);
 
     occupancy_remove(chosen);
     return chosen;

@@ -37,7 +37,7 @@ void occupancy_add(struct occupancy *occupancy, struct occupant *occupant,
 /* Accepts an occupant that is not counted. */
 void occupancy_remove(struct occupant *occupant);
 
-/* Remove and return the connection to close because `newcomer` was added: the oldest idle one of
- * the client that has most, or else its oldest. Return `newcomer` instead of one that is not idle,
- * unless the newcomer's client has fewer. */
-struct occupant *occupancy_evict(struct occupancy *occupancy, struct occupant *newcomer);
+/* Remove and return the connection to close because `newest` was added: the oldest idle one of the
+ * client that has most. If none is idle, that is its oldest if it has more than the client of
+ * `newest`, and otherwise `newest` itself. */
+struct occupant *occupancy_evict(struct occupancy *occupancy, struct occupant *newest);
