@@ -80,7 +80,7 @@ static bool sets(const char *argument, const char *name)
 /* Return the index of the first setting with this name, or 0. */
 static int find_setting(const struct arguments *arguments, const char *name)
 {
-    for (int i = 1; i < arguments->count; i++)
+    for (int i = 1; i <= arguments->source_count; i++)
         if (sets(arguments->items[i], name))
             return i;
     return 0;

@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "server/base/bom.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/base/typed.h"
 #include "server/base/utf8.h"
