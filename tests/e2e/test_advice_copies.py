@@ -132,5 +132,5 @@ def test_a_restore_whose_worker_is_gone_at_the_last_step(cluster, terminal):
     wait_until("the restore is stalled", stall_at_install)
     cluster.kill_worker("w10")
     terminal.cais("volumes cancel data")
-    terminal.follow("or run `cais workers remove`", more="w10")
+    terminal.follow("or run `cais workers remove`", more="w10 --abandon-volumes")
     wait_until("the job has ended", lambda: not step())

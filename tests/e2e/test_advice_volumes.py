@@ -110,7 +110,9 @@ def lost(site):
 
 def test_without_a_backup_the_worker_and_then_the_volume_are_removed(site, lost):
     site.terminal.watch("services show plain --cluster shop")
-    site.terminal.follow("no backup. If it is gone for good, run `cais workers remove")
+    cue = "no backup. If it is gone for good, run `cais workers remove"
+    assert "use --abandon-volumes" in site.terminal.follow(cue, succeeds=False)
+    site.terminal.follow(cue, more="--abandon-volumes")
     assert "restore" not in site.terminal.screen
     site.terminal.follow("Then give up the data with `cais volumes remove")
     with site.with_spare():
@@ -132,7 +134,7 @@ def test_the_list_and_the_doctor_lead_to_a_volumes_own_advice(site, lost):
     assert "is lost" in terminal.follow("See `cais volumes show %s`.", naming="show shown")
 
     terminal.show(shown)
-    terminal.follow("run `cais workers remove %s`, and give up")
+    terminal.follow("run `cais workers remove %s`, and give up", more="--abandon-volumes")
     terminal.follow("`cais volumes remove %s%s%s`")
     assert lost["shown"] not in site.copies("shown")
 
@@ -140,7 +142,7 @@ def test_the_list_and_the_doctor_lead_to_a_volumes_own_advice(site, lost):
 def test_a_refused_removal_names_the_worker_to_remove_first(site, lost):
     terminal = site.terminal
     terminal.cais("volumes remove refused")
-    terminal.show(terminal.follow("for good, run `cais workers remove %s` first"))
+    terminal.show(terminal.follow("for good, run `cais workers remove %s` first", more="--abandon-volumes"))
     assert "has left the cluster" in terminal.follow("Keep its disk, and see `cais volumes show")
 
     terminal.watch("services show refused --cluster shop")
@@ -155,7 +157,7 @@ def test_exec_chooses_the_member_that_runs_and_the_other_is_replaced(site, lost)
     assert lost["ring"] not in site.copies(f"ring.ring-{survivor}")
 
     terminal.watch("services")
-    terminal.follow("no backup. If it is gone for good, run `cais workers remove", naming=f"remove {lost['ring']} ")
+    terminal.follow("no backup. If it is gone for good, run `cais workers remove", naming=f"remove {lost['ring']} ", more="--abandon-volumes")
     assert "only while the other members are healthy" in terminal.screen
     with site.with_spare():
         terminal.follow("Then give up the data with `cais volumes remove", naming="remove ring.")
@@ -167,7 +169,7 @@ def test_a_deleted_service_ends_when_its_lost_worker_is_removed(site, lost):
         return site.ecs.describe_services(cluster="shop", services=["deleted"])["services"][0]
     site.ecs.delete_service(cluster="shop", service="deleted", force=True)
     site.terminal.watch("doctor")
-    site.terminal.follow("Start it again. If it is gone for good, run `cais workers remove", naming=f"remove {lost['deleted']} ")
+    site.terminal.follow("Start it again. If it is gone for good, run `cais workers remove", naming=f"remove {lost['deleted']} ", more="--abandon-volumes")
     wait_until("the service has ended", lambda: described()["status"] == "INACTIVE")
 
 

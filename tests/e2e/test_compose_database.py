@@ -232,6 +232,6 @@ def test_the_readme_shows_its_sample():
 @pytest.mark.slow
 def test_two_zones_are_refused(lab, shop):
     lab.cais("kill", "--tasks", "w3")
-    wait_until("it is removed", lambda: lab.run_cais("workers", "remove", "w3", "--dir", lab.directory).returncode == 0, every=0.3)
+    wait_until("it is removed", lambda: lab.run_cais("workers", "remove", "w3", "--abandon-volumes", "--dir", lab.directory).returncode == 0, every=0.3)
     assert "in three zones, and 2 have one" in shop.define(**{KEY: True}).fails()
     assert not shop.instances() and not lab.client().list_services()["serviceArns"]

@@ -138,6 +138,6 @@ def test_a_deleted_service_names_the_lost_worker_that_it_waits_for(fresh_lab):
     wait_until("an event names the worker", lambda: any(advice in event["message"] for event in lab.service("db")["events"]))
     assert lab.service("db")["status"] == "DRAINING"
     assert advice in " ".join(lab.run_cais("doctor", "--dir", lab.directory).stdout.split())
-    removal = lab.run_cais("workers", "remove", "w1", "--dir", lab.directory)
+    removal = lab.run_cais("workers", "remove", "w1", "--abandon-volumes", "--dir", lab.directory)
     assert removal.returncode == 0, removal.stderr
     wait_until("the service has ended", lambda: lab.service("db")["status"] == "INACTIVE")

@@ -110,7 +110,7 @@ def test_a_member_whose_machine_is_removed_is_copied_again(site, application):
     number, (worker, zone, _) = next(each for each in members(site, "ha").items() if not each[1][1].endswith("c"))
     site.lab.cais("kill", worker, "--tasks")
     wait_until("it is lost", lambda: members(site, "ha")[number][2] == "unreachable", every=0.3)
-    site.cais("workers", "remove", worker)
+    site.cais("workers", "remove", worker, "--abandon-volumes")
     wait_protected(site, "ha")
     assert members(site, "ha")[number][0] != worker and members(site, "ha")[number][1] == zone
     application.wait_writing()

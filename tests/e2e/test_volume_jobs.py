@@ -430,7 +430,7 @@ def test_a_scheduled_backup_brings_a_volume_back_after_its_worker_is_gone(lab, i
     wait_until("the metric", lambda: abs(harness.exposed(lab.managers()[lab.leader()]["api"]).get(metric, 0) - last["backedUpAt"]) < 1)
 
     lab.cais("inject", "outage", worker)
-    operate(lab, "workers", "remove", worker)
+    operate(lab, "workers", "remove", worker, "--abandon-volumes")
     assert re.search(rf"restored from snapshot {last['backupSnapshot']}\.\nThat backup started \d+[sm] ago", volume.run("restore"))
     assert volume.worker() != worker
     assert int(volume.printed(volume.task(other_than=task))[0]) > counted

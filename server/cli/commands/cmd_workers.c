@@ -259,22 +259,25 @@ static int activate_main(int argc, char **argv)
 
 static int remove_main(int argc, char **argv)
 {
-    struct operate operate = {0};
-    json_auto_t *volumes = NULL;
-    json_t *response;
+    bool abandons_volumes = false;
+    const struct flag flag = {"abandon-volumes", NULL,
+                              "Proceed even if it has the only copy of a volume",
+                              FLAG_AT(&abandons_volumes)};
+    struct operate operate = {.own = &flag, .own_count = 1};
+    json_t *response = NULL;
 
     operate_parse(argc, argv, OPERATE_JSON, "NAME",
                   "Remove a worker permanently. Its tasks are replaced immediately, and its "
-                  "certificate and key are revoked. The machine can join again with an empty "
-                  "directory and a token. Volumes on it can no longer be moved, so first check "
-                  "`cais volumes list --worker NAME`. NAME may be the worker's ID.",
+                  "certificate and key are revoked. When the worker learns of that, it stops its "
+                  "tasks, erases their secrets and its keys, and exits. Its volumes stay on its "
+                  "disk, and can no longer be moved. The machine can join again with an empty "
+                  "directory and a token. NAME may be the worker's ID.",
                   &operate);
-    volumes = volumes_fetch(NULL, &operate, NULL, operate.names[0]);
-    response = operate_request(argv[0], &operate, "RemoveWorker",
-                               json_pack("{s:s}", "name", operate.names[0]));
-    left_behind_warn_removed(argv[0], volumes,
-                             reply_text(json_object_get(response, "worker"), "id"));
-    return finish(&operate, response, "is removed");
+    if (left_behind_allows_removal(argv[0], &operate, operate.names[0], abandons_volumes))
+        response = operate_request(argv[0], &operate, "RemoveWorker",
+                                   json_pack("{s:s}", "name", operate.names[0]));
+    return operate_finish(&operate, response,
+                          reply_text(json_object_get(response, "worker"), "name"), "is removed");
 }
 
 /* ---- check */

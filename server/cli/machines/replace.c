@@ -12,7 +12,6 @@
 #include "server/cli/machines/machines.h"
 #include "server/cli/reply.h"
 #include "server/cli/volumes/left_behind.h"
-#include "server/cli/volumes/volume_calls.h"
 #include "server/system/shell_word.h"
 
 #define DEFAULT_PEER_PORT ":4512"
@@ -67,17 +66,6 @@ static bool responds(const struct replacement *replacement, const json_t *worker
     return reply.machine != NULL;
 }
 
-static bool check_volumes(const struct replacement *replacement, const json_t *worker)
-{
-    const char *program = replacement->program, *id = reply_text(worker, "id");
-    json_auto_t *volumes = volumes_fetch(program, &replacement->operate, NULL, id);
-
-    if (left_behind_warn_removed(program, volumes, id) > 0 && !replacement->abandons_volumes)
-        return !cli_failed(program, "nothing was changed: a removed worker can never return with "
-                                    "its volumes. If its disk is lost, use --abandon-volumes");
-    return volumes != NULL;
-}
-
 static bool add_if_dead(struct replacement *replacement, json_t *worker)
 {
     const bool is_connected = json_is_true(json_object_get(worker, "connected"));
@@ -94,7 +82,8 @@ static bool add_if_dead(struct replacement *replacement, json_t *worker)
                            "a restore, use --gone",
                            reply_text(worker, "name"));
     json_array_append(replacement->workers, worker);
-    return check_volumes(replacement, worker);
+    return left_behind_allows_removal(replacement->program, &replacement->operate,
+                                      reply_text(worker, "id"), replacement->abandons_volumes);
 }
 
 static bool find_workers_to_remove(struct replacement *replacement)

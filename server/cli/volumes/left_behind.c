@@ -88,30 +88,58 @@ bool left_behind_move(const char *program, const struct operate *operate, const 
     return true;
 }
 
-size_t left_behind_warn_removed(const char *program, const json_t *volumes, const char *worker_id)
+/* Return the worker's copy of the volume, or NULL if it has none or the cluster has another. */
+static const json_t *last_copy(const json_t *volume, const char *worker)
 {
+    long long others = reply_number(volume, "usableCount");
+    const json_t *copy, *own = NULL;
+    size_t i;
+
+    json_array_foreach(json_object_get(volume, "copies"), i, copy)
+    {
+        if (!copy_may_be_used(copy))
+            continue;
+        if (reply_has_text(copy, "workerId", worker) || reply_has_text(copy, "worker", worker))
+            own = copy;
+        others -= copy == own || reply_has_text(copy, "workerState", "removed");
+    }
+    return others == 0 ? own : NULL;
+}
+
+static void warn_of_last_copy(const char *program, const json_t *volume, const json_t *copy)
+{
+    const char *name = reply_text(volume, "name");
+    scope(text_free) char *argument = volume_argument(name, reply_text(volume, "cluster"));
+
+    cli_failed(program,
+               "warning: %s has the only copy of the volume %s, %s. Keep its disk, and see "
+               "`cais volumes show %s`",
+               copy_worker(copy), name,
+               reply_text(volume, "backupSnapshot") ? "which has a backup" : "which has no backup",
+               argument);
+}
+
+bool left_behind_allows_removal(const char *program, const struct operate *operate,
+                                const char *worker, bool abandons_volumes)
+{
+    json_auto_t *volumes = volumes_fetch(abandons_volumes ? NULL : program, operate, NULL, NULL);
+    bool is_safe = volumes != NULL;
     const json_t *volume;
-    size_t count = 0, i;
+    size_t i;
 
     json_array_foreach(volumes, i, volume)
     {
-        const json_t *copy = copy_in(volume, (struct copy_place){"workerId", worker_id});
-        const char *name = reply_text(volume, "name");
+        const json_t *copy = last_copy(volume, worker);
 
-        if (!copy || reply_number(volume, "usableCount") != 1)
-            continue;
-        scope(text_free) char *argument = volume_argument(name, reply_text(volume, "cluster"));
-
-        count++;
-        cli_failed(program,
-                   "warning: %s has the only copy of the volume %s, %s. Keep its disk, and see "
-                   "`cais volumes show %s`",
-                   copy_worker(copy), name,
-                   reply_text(volume, "backupSnapshot") ? "which has a backup"
-                                                        : "which has no backup",
-                   argument);
+        if (copy) {
+            warn_of_last_copy(program, volume, copy);
+            is_safe = false;
+        }
     }
-    return count;
+    return is_safe || abandons_volumes ||
+           !cli_failed(program, "nothing was changed: a removed worker can never return with its "
+                                "volumes. Move them first. If its disk is lost, use "
+                                "--abandon-volumes");
 }
 
 void left_behind_print_waits(const struct operate *operate, const char *zone, json_t *printed)

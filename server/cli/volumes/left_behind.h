@@ -25,9 +25,11 @@ size_t left_behind_print(FILE *to, const json_t *volumes, struct copy_place plac
 bool left_behind_move(const char *program, const struct operate *operate, const json_t *volumes,
                       struct copy_place place, json_t *results);
 
-/* Warn on standard error of each volume whose only usable copy is on a removed worker. Return their
- * number. */
-size_t left_behind_warn_removed(const char *program, const json_t *volumes, const char *worker_id);
+/* Return whether a worker, given by name or id, may be removed. Warn on standard error of each
+ * volume whose last copy it has. Unless those are to be abandoned, print an error and return false
+ * if there is one, or if the volumes cannot be listed. */
+bool left_behind_allows_removal(const char *program, const struct operate *operate,
+                                const char *worker, bool abandons_volumes);
 
 /* Print what the tasks that are tied to a zone's workers wait for, except the sentences that are
  * keys of the object `printed`. Add the others to it. */
