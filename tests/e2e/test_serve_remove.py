@@ -3,6 +3,7 @@ import json
 
 import pytest
 
+import harness
 from balanced import PROGRAM
 from harness import wait_until
 
@@ -80,6 +81,25 @@ def test_a_rule_of_the_user_keeps_the_address(web):
     assert web.remove()[1] == {"listener": "its rules were changed", "load balancer": "it still has a listener",
                                "target group": "a listener uses it"}
     assert len(web.elb.describe_rules(ListenerArn=web.listener)["Rules"]) == 2
+
+
+def test_a_release_deletes_only_the_listener_that_it_created(web):
+    def ports():
+        return sorted(each["Port"] for each in web.elb.describe_listeners(LoadBalancerArn=web.balancer)["Listeners"])
+
+    def release(*words):
+        web.lab.cais("serve", web.name, "--count", 0, *words, "--", *PROGRAM)
+    web.serve()
+    moved, added, again = (harness.free_port() + offset for offset in range(3))
+    release("--port", moved)
+    assert ports() == [moved]
+    web.elb.create_listener(LoadBalancerArn=web.balancer, Protocol="HTTP", Port=added,
+                            DefaultActions=[{"Type": "forward", "TargetGroupArn": web.group}])
+    release()
+    assert ports() == [moved, added]
+    release("--port", again)
+    assert ports() == [added, again]
+    web.elb.delete_load_balancer(LoadBalancerArn=web.balancer)
 
 
 def test_remove_keeps_resources_until_no_other_service_uses_them(web):

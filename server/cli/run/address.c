@@ -82,19 +82,42 @@ static void find_free_port(struct serving *serving)
                  serving->port);
 }
 
+/* Return whether an earlier command created the listener. Of several untagged ones, any may be the
+ * user's. A caller who may not read tags or rules owns nothing. */
+static bool is_own(const struct serving *serving, const json_t *listener)
+{
+    struct web_calls quiet = {.contact = serving->calls.contact};
+    const char *name = serving->serve->name;
+    const bool is_created =
+        web_is_tagged(&quiet, reply_text(listener, "ListenerArn"), name) ||
+        (json_array_size(serving->listeners) == 1 && web_group_has_settings(serving->group) &&
+         !web_is_tagged(&quiet, reply_text(serving->group, "TargetGroupArn"), name));
+
+    return is_created && web_leads_only_to(&quiet, listener, serving->group);
+}
+
+/* Return the port of the command's own listener, or else of the first, or else the default. */
+static long current_port(const struct serving *serving)
+{
+    const json_t *chosen = json_array_get(serving->listeners, 0);
+
+    for (size_t i = 1; i < json_array_size(serving->listeners); i++)
+        if (is_own(serving, json_array_get(serving->listeners, i)))
+            chosen = json_array_get(serving->listeners, i);
+    return chosen ? (long)reply_number(chosen, "Port") : serving->serve->default_port;
+}
+
 bool address_plan(struct serving *serving)
 {
     const struct serve *serve = serving->serve;
     json_auto_t *nodes = serving_attributes(serving, BALANCER_ATTRIBUTE);
-    long current;
 
     if (!node_address_shared(reply_text(json_array_get(nodes, 0), "value"), serving->shared))
         serving->shared[0] = '\0';
     serving->group = web_find_group(&serving->calls, serve->name);
     serving->balancer = web_find_balancer(&serving->calls, serve->name);
     serving->listeners = web_listeners(&serving->calls, serving->balancer);
-    current = (long)reply_number(json_array_get(serving->listeners, 0), "Port");
-    serving->port = serve->port ? serve->port : current ? current : serve->default_port;
+    serving->port = serve->port ? serve->port : current_port(serving);
     if (*serving->shared && !listener_on(serving->listeners, serving->port))
         find_free_port(serving);
     return !serving->calls.failed;
@@ -210,7 +233,7 @@ bool address_drop_others(struct serving *serving)
 
     json_array_foreach(serving->listeners, i, one)
     {
-        if (reply_number(one, "Port") != serving->port)
+        if (reply_number(one, "Port") != serving->port && is_own(serving, one))
             web_do(&serving->calls, ELB "DeleteListener",
                    json_pack("{s:s}", "ListenerArn", reply_text(one, "ListenerArn")));
     }

@@ -8,6 +8,7 @@
 #include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
+#include "server/cli/run/origin.h"
 
 bool web_fail(struct web_calls *calls, const char *format, ...)
 {
@@ -109,6 +110,26 @@ json_t *web_listeners(struct web_calls *calls, const json_t *balancer)
     return arn ? web_list(calls, ELB "DescribeListeners",
                           json_pack("{s:s}", "LoadBalancerArn", arn), "Listeners")
                : NULL;
+}
+
+bool web_is_tagged(struct web_calls *calls, const char *arn, const char *name)
+{
+    json_auto_t *response =
+        arn ? web_call(calls, ELB "DescribeTags", json_pack("{s:[s]}", "ResourceArns", arn), NULL)
+            : NULL;
+
+    return web_has_tag(json_object_get(web_first(response, "TagDescriptions"), "Tags"), name);
+}
+
+bool web_leads_only_to(struct web_calls *calls, const json_t *listener, const json_t *group)
+{
+    json_auto_t *rules =
+        web_list(calls, ELB "DescribeRules",
+                 json_pack("{s:s}", "ListenerArn", reply_text(listener, "ListenerArn")), "Rules");
+
+    return json_array_size(rules) == 1 &&
+           json_equal(json_object_get(web_first(listener, "DefaultActions"), "TargetGroupArn"),
+                      json_object_get(group, "TargetGroupArn"));
 }
 
 json_t *web_first(const json_t *object, const char *list)

@@ -44,6 +44,10 @@ json_t *web_find_group(struct web_calls *calls, const char *name);
 json_t *web_find_balancer(struct web_calls *calls, const char *name);
 /* Return NULL if `balancer` is NULL. */
 json_t *web_listeners(struct web_calls *calls, const json_t *balancer);
+/* Return whether a resource of ELB has origin.h's tag for the service `name`. `arn` may be NULL. */
+bool web_is_tagged(struct web_calls *calls, const char *arn, const char *name);
+/* Return whether the listener has no other rule than to forward to the target group. */
+bool web_leads_only_to(struct web_calls *calls, const json_t *listener, const json_t *group);
 
 /* Return the first element of an object's member `list` (borrowed), or NULL. */
 json_t *web_first(const json_t *object, const char *list);

@@ -35,19 +35,9 @@ static const struct kind DEFINITION = {"task definition", ECS "DeregisterTaskDef
 
 /* ---- what serve.h created */
 
-static json_t *tags_of(struct removal *removal, const char *arn)
-{
-    json_auto_t *response = web_call(&removal->calls, ELB "DescribeTags",
-                                     json_pack("{s:[s]}", "ResourceArns", arn), NULL);
-
-    return json_incref(json_object_get(web_first(response, "TagDescriptions"), "Tags"));
-}
-
 static bool is_tagged(struct removal *removal, const char *arn)
 {
-    json_auto_t *tags = arn ? tags_of(removal, arn) : NULL;
-
-    return web_has_tag(tags, removal->name);
+    return web_is_tagged(&removal->calls, arn, removal->name);
 }
 
 static double time_of(const json_t *object, const char *key)
@@ -199,18 +189,7 @@ static void remove_service(struct removal *removal, const char *cluster)
     record(removal, &SERVICE, removal->name, arn, NULL);
 }
 
-static bool leads_only_to_group(struct removal *removal, const json_t *listener)
-{
-    json_auto_t *rules = web_list(
-        &removal->calls, ELB "DescribeRules",
-        json_pack("{s:s}", LISTENER.member, reply_text(listener, LISTENER.member)), "Rules");
-
-    return json_array_size(rules) == 1 &&
-           json_equal(json_object_get(web_first(listener, "DefaultActions"), GROUP.member),
-                      json_object_get(removal->group, GROUP.member));
-}
-
-/* serve.h leaves a load balancer with one listener. Of several untagged ones, any may be the
+/* serve.h keeps one listener of its own. Of several untagged ones, any may be the
  * user's. */
 static bool remove_listener(struct removal *removal, const json_t *listener, bool is_alone)
 {
@@ -222,7 +201,9 @@ static bool remove_listener(struct removal *removal, const json_t *listener, boo
     if (!is_tagged(removal, arn) && !(removal->is_untagged && is_alone))
         return false;
     return delete_unless(removal, &LISTENER, name, arn,
-                         leads_only_to_group(removal, listener) ? use : "its rules were changed");
+                         web_leads_only_to(&removal->calls, listener, removal->group)
+                             ? use
+                             : "its rules were changed");
 }
 
 static void remove_balancer(struct removal *removal)

@@ -50,7 +50,8 @@ bool address_create(struct serving *serving, const char *target_type);
 /* Return why no node serves the address, or NULL if one does or the call fails. The caller frees
  * the result. */
 char *address_problem(struct serving *serving);
-/* Delete the listeners on other ports. This cannot be reverted. */
+/* Delete the listeners that earlier commands created on other ports, unless their rules were
+ * changed. This cannot be reverted. */
 bool address_drop_others(struct serving *serving);
 
 /* ---- rollout.c */
