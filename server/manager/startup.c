@@ -16,6 +16,7 @@
 #include "server/consensus/core/visibility.h"
 #include "server/consensus/members/join.h"
 #include "server/consensus/raft/raft_node.h"
+#include "server/manager/recovery.h"
 #include "server/manager/start_problem.h"
 #include "server/net/tls/authority.h"
 #include "server/net/tls/pem.h"
@@ -66,6 +67,8 @@ static int recover(const struct manager_options *options, struct env *env,
     r = env_write(env, &txn);
     if (r == 0)
         r = raft_node_recover(txn, &self->member, &index);
+    if (r == 0)
+        r = recovery_drop_volume_orders(txn);
     if (r == RAFT_NODE_ABSENT)
         return failed(mem_format("%s: this manager joined a cluster but has not received any state "
                                  "yet: recover another manager",

@@ -227,7 +227,7 @@ def test_a_restore_does_not_reach_the_real_servers_by_accident(cluster, tmp_path
     listed(cluster)
     cluster.run_cais("m1", "backup", tmp_path / "saved")
     watched = {"notify", "backup-copy", "https-only"}
-    for name, flags, dropped in (("m2", [], {"backup-copy"}), ("m3", ["--resume-copies"], set()), ("m4", ["--isolated"], {"notify", "backup-copy"})):
+    for name, flags, dropped in (("m2", [], {"notify", "backup-copy"}), ("m3", ["--resume-copies"], set()), ("m4", ["--isolated"], {"notify", "backup-copy"})):
         printed = harness.Lab.run_cais("restore", tmp_path / "saved", tmp_path / name, *flags).stdout
         assert set(printed.partition("not restored")[2].split()) & watched == dropped
         cluster.bootstrap(name)

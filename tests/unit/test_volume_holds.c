@@ -1,8 +1,12 @@
 /* Test apply's rules for held tasks and members. */
+#include <raft.h>
+
 #include "server/api/ecs/tables.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/inventory.h"
 #include "server/api/volumes/waits.h"
+#include "server/manager/recovery.h"
+#include "storage/log.h"
 #include "tests/unit/volume_job_world.h"
 
 #define RUNNING STATE__TASK_STATE__TASK_RUNNING
@@ -347,6 +351,43 @@ TEST(restored_managers_do_not_repeat_a_removal)
     ck_assert_copies("w1:present w2:missing");
 }
 
+static void log_command(uint64_t index, const Command__Command *command)
+{
+    uint8_t packed[16];
+    const struct log_entry entry = {
+        1, RAFT_COMMAND, {packed, command__command__pack(command, packed)}};
+
+    ck_assert_int_eq(log_append(w.txn, index, &entry), 0);
+}
+
+static int type_of_entry(uint64_t index)
+{
+    struct log_entry entry;
+
+    return log_get(w.txn, index, &entry) == 0 ? entry.type : 0;
+}
+
+TEST(a_recovered_manager_repeats_no_order_of_its_tables_or_its_log)
+{
+    Command__ChangeVolume change = COMMAND__CHANGE_VOLUME__INIT;
+    Command__Command order = COMMAND__COMMAND__INIT, other = COMMAND__COMMAND__INIT;
+
+    call("MoveVolume", "{'name':'data','worker':'w2'}");
+    run_to_end();
+    order.body_case = COMMAND__COMMAND__BODY_CHANGE_VOLUME;
+    order.change_volume = &change;
+    other.time_ms = 1;
+    log_command(1, &other);
+    log_command(2, &order);
+    log_command(3, &other);
+    ck_assert_int_eq(log_applied_put(w.txn, &(struct log_applied){.index = 1, .term = 1}), 0);
+    ck_assert_int_eq(recovery_drop_volume_orders(w.txn), 0);
+    ck_assert_uint_eq(count_removals(W1), 0);
+    ck_assert_int_eq(type_of_entry(1), 0);
+    ck_assert_int_eq(type_of_entry(2), RAFT_BARRIER);
+    ck_assert_int_eq(type_of_entry(3), RAFT_COMMAND);
+}
+
 /* After the backup, the job ended and tasks wrote to the new copy. */
 TEST(restored_managers_do_not_repeat_a_job, .rows = 2 * 2)
 {
@@ -359,7 +400,7 @@ TEST(restored_managers_do_not_repeat_a_job, .rows = 2 * 2)
     ck_assert_ptr_null(order_of(W1));
     ck_assert_ptr_null(order_of(W2));
     ck_assert_uint_eq(count_removals(W1) + count_removals(W2), 0);
-    ck_assert_contains(data()->last_job->problem, "restored from a backup");
+    ck_assert_contains(data()->last_job->problem, "restored or recovered");
     has_directories(W2, "data");
     ck_assert_copies("w1:present w2:present");
 }

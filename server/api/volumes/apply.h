@@ -32,8 +32,8 @@ int volumes_expire(struct apply *a);
 
 /* Fail all jobs, and forget the copies that are being written or deleted. The orders in a backup
  * may have been carried out long ago, and repeating one could destroy newer data. Workers report
- * the directories that they still have. This is not a command: call it before the state has a log.
- */
+ * the directories that they still have. This is not a command, so no other manager may replay the
+ * log that led to these tables. */
 int volumes_drop_orders(struct txn *txn);
 
 /* ---- tables_check() (check.c) */

@@ -1,4 +1,4 @@
-/* What becomes of the orders in a backup when managers are restored from it. */
+/* What becomes of the orders in an old state when managers are restored or recovered from it. */
 #include "server/api/state/apply_internal.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/apply_job.h"
@@ -26,7 +26,7 @@ static int fail_jobs(struct apply *a)
             continue;
         a->now_ms = volume->job->step_ms;
         scan.error = job_fail(a, volume, &(struct sites){.volume = volume},
-                              "the managers were restored from a backup that was made while it "
+                              "the managers were restored or recovered from a state in which it "
                               "ran, so its result is unknown",
                               false);
     }

@@ -212,14 +212,15 @@ int restore_main(int argc, char **argv)
 {
     const char *names[2]; /* FILE and DIR. */
     scope(unlock_fini) struct unlock unlock = {0};
-    bool json = false;
+    bool json = false, is_isolated = false;
     struct restore_options options = {0};
     struct flag flags[3 + UNLOCK_FLAGS] = {
         reply_json_flag(&json),
-        {"resume-copies", NULL, "also restore backup-copy; only if the saved cluster is gone",
+        {"resume-copies", NULL,
+         "also restore the settings that name other servers, such as backup-copy; only if the "
+         "saved cluster is gone",
          FLAG_AT(&options.resumes_copies)},
-        {"isolated", NULL, "for a test: omit settings that point to other servers",
-         FLAG_AT(&options.is_isolated)},
+        {"isolated", NULL, "omit those settings, which is the default", FLAG_AT(&is_isolated)},
     };
     const struct arguments arguments = {
         .flags = flags,
@@ -229,17 +230,18 @@ int restore_main(int argc, char **argv)
         .min = 2,
         .max = 2,
         .missing_errors = missing_errors,
-        .doc = "Verify a backup and create a manager's directory from it. DIR must not already "
-               "contain a manager's state, and contains none after a failure. Then start a manager "
-               "there with --bootstrap. The cluster's settings are restored, except backup-copy, "
-               "any-key, capacity-command and flags that only some managers had."};
+        .doc =
+            "Verify a backup and create a manager's directory from it. DIR must not already "
+            "contain a manager's state, and contains none after a failure. Then start a manager "
+            "there with --bootstrap. The cluster's settings are restored, except those that "
+            "name other servers, any-key, capacity-command and flags that only some managers had."};
     scope(disk_secret_fini) struct buffer secret = {0};
     struct backup_report report = {0};
     int fd, r;
 
     unlock_flags(&unlock, flags + 3);
     unlock_parse(argc, argv, &arguments, &unlock);
-    if (options.is_isolated && options.resumes_copies)
+    if (is_isolated && options.resumes_copies)
         return cli_misused(argv[0],
                            "--isolated and --resume-copies: only one of them may be given");
     fd = unlock_read(argv[0], &unlock, &secret) ? open_file(argv[0], names[0]) : -1;

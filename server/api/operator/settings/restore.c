@@ -11,8 +11,7 @@ static bool is_dropped(const struct setting *row, const struct restore_options *
 {
     while (row->is_part)
         row--;
-    return row->kind == SETTING_FLAG_ONLY || (row->is_server && options->is_isolated) ||
-           (text_equals(row->name, "backup-copy") && !options->resumes_copies);
+    return row->kind == SETTING_FLAG_ONLY || (row->is_server && !options->resumes_copies);
 }
 
 static bool is_flag_of_any(const Operator__StoredSettings *stored, const char *name)

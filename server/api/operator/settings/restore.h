@@ -8,9 +8,9 @@
 struct txn;
 
 struct restore_options {
-    /* Keep backup-copy. Both clusters have one id, so each would delete the other's copies. */
+    /* Keep the settings that name other servers. If the saved cluster still ran, both would call
+     * them, and each would delete the other's backup copies. */
     bool resumes_copies;
-    bool is_isolated; /* Drop every setting that names another server. */
 };
 
 /* Drop what `options` excludes, and describe the result in lines. The caller frees *out_notes. */
