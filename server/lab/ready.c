@@ -320,6 +320,8 @@ static void note_dead(const char *dir, const json_t *nodes, size_t count, struct
             continue;
         if (was_removed(dir, name, true))
             out->removed++;
+        else if (was_removed(dir, name, false))
+            continue;
         else if (json_is_true(json_object_get(node, "off")))
             out->failed = mem_format("%s has no power; end the fault that has cut it", name);
         else

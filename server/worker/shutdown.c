@@ -121,6 +121,15 @@ void shutdown_start(struct shutdown *shutdown, uint64_t timeout_ms, void (*done)
     watch_client_wake(shutdown->client, POLL_MS);
 }
 
+void shutdown_leave(struct shutdown *shutdown, void (*done)(void *context), void *context)
+{
+    shutdown->phase = STOP_LOCALLY;
+    shutdown->deadline_ms = UINT64_MAX;
+    shutdown->done = done;
+    shutdown->context = context;
+    watch_client_wake(shutdown->client, 0);
+}
+
 bool shutdown_has_started(const struct shutdown *shutdown)
 {
     return shutdown->phase > RUNNING;

@@ -29,4 +29,8 @@ void shutdown_turn(struct shutdown *shutdown, bool is_registered, bool serves);
  * worker. */
 void shutdown_start(struct shutdown *shutdown, uint64_t timeout_ms, void (*done)(void *context),
                     void *context);
+
+/* Stop the tasks of a worker that has no leader any more, however long that takes. This replaces a
+ * shutdown that has started. */
+void shutdown_leave(struct shutdown *shutdown, void (*done)(void *context), void *context);
 bool shutdown_has_started(const struct shutdown *shutdown);

@@ -71,6 +71,9 @@ struct worker {
     bool encrypts;
     bool has_containers;
     bool runs_programs; /* The worker runs real (not hollow) tasks or a load balancer. */
+    bool is_leaving;
+    void (*on_left)(void *context); /* This and `context` are as in worker_config. */
+    void *context;
     char *dir;
     uv_prepare_t turn; /* Runs after the loop's callbacks, before it waits. */
     uv_timer_t deadline;
@@ -101,12 +104,23 @@ static const char *serving_problem(const struct worker *worker)
     return worker->serves_balancers ? "its load balancer node has not started" : NULL;
 }
 
+static void leave(struct worker *worker)
+{
+    log_warning("worker.leaving");
+    worker->is_leaving = true;
+    balancer_close(steal(worker->balancer));
+    balancer_leave(worker->deadline.loop, worker->dir);
+    shutdown_leave(worker->shutdown, worker->on_left, worker->context);
+}
+
 static void run_turn(uv_prepare_t *prepare)
 {
     struct worker *worker = prepare->data;
     uint64_t now_ms = clock_steady_ms();
     bool is_registered;
 
+    if (!worker->is_leaving && worker_core_is_removed(worker->core))
+        leave(worker);
     if (!worker->is_powered_off)
         worker_core_turn(worker->core, now_ms, clock_wall_ms());
     is_registered = !worker->is_powered_off && worker_core_is_registered(worker->core);
@@ -494,6 +508,8 @@ static void switch_power(void *context, bool is_on)
     struct worker *worker = context;
     uv_loop_t *loop = worker->deadline.loop;
 
+    if (worker->is_leaving)
+        return;
     worker->is_powered_off = !is_on;
     if (is_on) {
         worker_core_on_lost(worker->core, clock_steady_ms(), "an experiment had cut the power",
@@ -627,6 +643,8 @@ int worker_open(uv_loop_t *loop, const struct worker_config *config, struct work
     worker->reboot_command = mem_string(config->reboot_command);
     worker->serves_balancers = config->serves_balancers;
     worker->encrypts = encrypts(config);
+    worker->on_left = config->on_left;
+    worker->context = config->context;
     worker->has_containers = config->oci != NULL;
     open_side_channels(worker, loop, config);
     uv_prepare_init(loop, &worker->turn);

@@ -71,6 +71,9 @@ struct worker_config {
     uint64_t seed;
     /* Already unlocked; borrowed until the loop has ended. May be NULL. */
     struct encryption *encryption;
+    /* The worker was removed from its cluster, and its tasks have stopped. This must close it. */
+    void (*on_left)(void *context);
+    void *context;
 };
 
 /* Open a worker: adopt running tasks, stop unknown ones and start looking for the leader. Copies

@@ -22,6 +22,7 @@
 #include "server/worker/network/network.h"
 #include "server/worker/network/public/public_settings.h"
 #include "server/worker/network/public/sysctl.h"
+#include "server/worker/removal.h"
 #include "server/worker/users/task_users.h"
 #include "server/worker/worker.h"
 #include "server/worker/worker_options.h"
@@ -33,6 +34,7 @@ struct run {
     uv_signal_t terminate, interrupt, power;
     uint64_t shutdown_timeout_ms;
     int signal; /* The last one received. */
+    bool has_left;
     struct worker *worker;
 };
 
@@ -45,6 +47,14 @@ static void stop(void *context)
     uv_close((uv_handle_t *)&run->terminate, NULL);
     uv_close((uv_handle_t *)&run->interrupt, NULL);
     uv_close((uv_handle_t *)&run->power, NULL);
+}
+
+static void on_left(void *context)
+{
+    struct run *run = context;
+
+    run->has_left = true;
+    stop(run);
 }
 
 /* systemd sends SIGTERM both for a restart, which tasks outlive, and for a shutdown. */
@@ -154,20 +164,31 @@ static void enlarge_neighbour_tables(void)
         log_warning("network.few_neighbours error=\"%s\"", strerror(-r));
 }
 
-static int run_worker(const struct worker_options *options, const struct worker_config *config)
+static int finish_removal(const char *dir)
+{
+    removal_erase(dir);
+    log_error("worker.removed help=\"this worker was removed: to join again, give it an empty "
+              "directory; its volumes are still in %s\"",
+              dir);
+    return EXIT_REMOVED;
+}
+
+static int run_worker(const struct worker_options *options, struct worker_config config)
 {
     struct run run = {.shutdown_timeout_ms = (uint64_t)options->shutdown_timeout_s * 1000};
-    int r = options->oci ? image_options_save(&options->images, &options->proxy, config->dir) : 0;
+    int r = options->oci ? image_options_save(&options->images, &options->proxy, config.dir) : 0;
 
     if (r == 0 && options->oci)
-        r = public_settings_write(config->dir, options->public_addresses, options->balancer);
+        r = public_settings_write(config.dir, options->public_addresses, options->balancer);
     if (r == 0)
         r = uv_loop_init(&run.loop);
     if (r < 0)
-        return report_open_failure(options, config->encryption, r);
+        return report_open_failure(options, config.encryption, r);
     if (options->oci)
         enlarge_neighbour_tables();
-    r = open_with_retries(&run.loop, config, &run.worker);
+    config.on_left = on_left;
+    config.context = &run;
+    r = open_with_retries(&run.loop, &config, &run.worker);
     if (r == 0) {
         watch_signal(&run, &run.terminate, SIGTERM);
         watch_signal(&run, &run.interrupt, SIGINT);
@@ -175,7 +196,9 @@ static int run_worker(const struct worker_options *options, const struct worker_
     }
     uv_run(&run.loop, UV_RUN_DEFAULT);
     must_do(uv_loop_close(&run.loop) == 0);
-    return r != 0 ? report_open_failure(options, config->encryption, r) : EXIT_SUCCESS;
+    if (r != 0)
+        return report_open_failure(options, config.encryption, r);
+    return run.has_left ? finish_removal(config.dir) : EXIT_SUCCESS;
 }
 
 static int unlock_and_run(const struct worker_options *options, struct worker_config *config)
@@ -189,7 +212,7 @@ static int unlock_and_run(const struct worker_options *options, struct worker_co
     if (refusal)
         fprintf(stderr, "cais worker: %s\n", refusal);
     else
-        status = run_worker(options, config);
+        status = run_worker(options, *config);
     config->encryption = NULL;
     encryption_fini(&encryption);
     return status;
@@ -253,7 +276,9 @@ int worker_main(int argc, char **argv)
     }
     dir = make_dir(options.dir);
     r = -errno;
-    if (dir) {
+    if (dir && removal_is_marked(dir)) {
+        r = finish_removal(dir);
+    } else if (dir) {
         struct worker_config config = {
             .dir = dir,
             .cluster = options.cluster,

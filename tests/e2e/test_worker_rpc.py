@@ -206,4 +206,9 @@ def test_one_that_was_removed_has_no_use_of_its_certificate(cluster, worker, mes
     cluster.run_cais("m1", "workers", "remove", "python")
     assert worker.call("Report", session=worker.session).outcome == messages.REGISTER
     for answer in (worker.register(), worker.certify(token_of(cluster))):
-        assert answer.outcome == messages.REFUSED and "removed" in answer.message
+        assert answer.outcome == messages.REFUSED and "removed" in answer.message and answer.is_removed and answer.term > 0
+    namesake = Worker(cluster, messages)
+    namesake.id = worker.id
+    answer = namesake.certify(token_of(cluster))
+    namesake.close()
+    assert answer.outcome == messages.REFUSED and not answer.is_removed, "only the key that was removed is told to leave"

@@ -345,7 +345,41 @@ TEST(a_refused_worker_registers_again_later)
     expect_link_log("dial m1, register, ");
 }
 
+static void reply_removed(uint64_t term)
+{
+    Worker__RegisterResponse response = WORKER__REGISTER_RESPONSE__INIT;
+    struct manager_reply answer = test_link_answer(LINK_REGISTER, GRPC_OK, &response.base);
+
+    response.outcome = WORKER__OUTCOME__REFUSED;
+    response.is_removed = true;
+    response.term = term;
+    session_on_reply(session, now_ms, &answer);
+}
+
+TEST(only_a_removal_ends_the_session)
+{
+    open_session(1, SEED);
+    run_until_deadline();
+    reply_register(WORKER__OUTCOME__REFUSED, "", 1);
+    ck_assert(!session_is_removed(session));
+    run_until_deadline();
+    reply_removed(1);
+    ck_assert(session_is_removed(session));
+    session_on_lost(session, now_ms, "closed", false);
+    expect_link_log("dial m1, register, hang up, dial m1, register, hang up, ");
+    ck_assert_uint_eq(session_deadline_ms(session), UINT64_MAX);
+}
+
 /* ---- fencing by term */
+
+TEST(a_leader_of_an_older_term_cannot_remove_the_worker)
+{
+    open_registered(5);
+    reply_pull(WORKER__OUTCOME__REGISTER, 5, 0);
+    reply_removed(4);
+    ck_assert(!session_is_removed(session));
+    ck_assert(!session_is_refused(session));
+}
 
 TEST(nothing_of_an_older_term_is_obeyed)
 {

@@ -244,6 +244,8 @@ void dispatch_answer_certify(struct dispatch *dispatch, struct rpc *rpc, Worker_
     response->outcome = outcome;
     response->leader = leader_address(dispatch);
     response->message = message ? message : mem_string("");
+    response->is_removed = rpc->is_removed;
+    response->term = dispatch->turn->term;
     core_answer_rpc(dispatch->core, rpc, &response->base);
 }
 

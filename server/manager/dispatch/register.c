@@ -121,6 +121,7 @@ static void refuse(struct dispatch *dispatch, struct rpc *rpc, char *message)
 
     free(response->message);
     response->message = message;
+    response->is_removed = rpc->is_removed;
     core_answer_rpc(dispatch->core, rpc, &response->base);
 }
 
@@ -185,6 +186,33 @@ static Ecs__Attribute *attribute_new(const char *name, const char *value)
 }
 
 /* ---- the worker's record */
+
+int dispatch_find_caller(struct dispatch *dispatch, struct rpc *rpc, const char *worker_id,
+                         State__Worker **out)
+{
+    uint64_t seq;
+    int r = table_worker_seq(dispatch->turn->txn, worker_id, &seq);
+
+    *out = NULL;
+    if (r == 0)
+        r = table_worker(dispatch->turn->txn, seq, out);
+    rpc->is_removed = *out && (*out)->removed_ms != 0 && strcmp((*out)->key, rpc->key) == 0;
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* Refuse a removed worker without a log entry. The caller frees *out_problem, if it is set. */
+static int check_removal(struct dispatch *dispatch, struct rpc *rpc, char **out_problem)
+{
+    const Worker__RegisterRequest *request = (const Worker__RegisterRequest *)rpc->request;
+    State__Worker *worker;
+    int r = dispatch_find_caller(dispatch, rpc, request->worker_id, &worker);
+
+    if (rpc->is_removed)
+        *out_problem = mem_string(DISPATCH_REMOVED);
+    if (worker)
+        state__worker__free_unpacked(worker, NULL);
+    return err_up(r);
+}
 
 /* Find this exact registration in the tables by its session number, which the agent chooses at
  * random on each start. *out_seq is 0 if it is not there, or if the worker is being declared
@@ -299,6 +327,8 @@ int dispatch_register(struct dispatch *dispatch, struct rpc *rpc)
     uint64_t seq = 0;
     int r = problem ? 0 : find_registered(dispatch, rpc, &seq);
 
+    if (r == 0 && seq == 0 && !problem)
+        r = check_removal(dispatch, rpc, &problem);
     if (r == 0 && seq == 0 && !problem)
         r = check_registration(dispatch, request, &problem);
     if (r < 0)

@@ -31,6 +31,7 @@ struct rpc {
     /* The caller presented the certificate of the worker that the request names. Always true
      * without TLS. */
     bool is_certified;
+    bool is_removed; /* The worker with this id and key was removed. Set by the core. */
 
     /* The public key of the worker's certificate or, for RPC_CERTIFY, the key to be certified, as
      * in struct identity. "" without TLS. */

@@ -17,18 +17,6 @@
 #include "server/manager/dispatch/register.h"
 #include "server/net/tls/join_token.h"
 
-/* Set *out to the worker, which the caller frees, or to NULL if it is unknown. */
-static int find_worker(struct dispatch *dispatch, const char *worker_id, State__Worker **out)
-{
-    uint64_t seq;
-    int r = table_worker_seq(dispatch->turn->txn, worker_id, &seq);
-
-    *out = NULL;
-    if (r == 0)
-        r = table_worker(dispatch->turn->txn, seq, out);
-    return r < 0 ? err_up(r) : 0;
-}
-
 static int check_token(struct dispatch *dispatch, const char *text, const char **out_problem)
 {
     struct token token;
@@ -47,18 +35,18 @@ static int check_token(struct dispatch *dispatch, const char *text, const char *
 }
 
 /* Sets *out_problem to the reason for a refusal, or to NULL. */
-static int decide(struct dispatch *dispatch, const struct rpc *rpc, const char **out_problem)
+static int decide(struct dispatch *dispatch, struct rpc *rpc, const char **out_problem)
 {
     const Worker__CertifyRequest *request = (const Worker__CertifyRequest *)rpc->request;
     State__Worker *worker;
-    int r = find_worker(dispatch, request->worker_id, &worker);
+    int r = dispatch_find_caller(dispatch, rpc, request->worker_id, &worker);
     bool has_key = worker && *worker->key; /* Otherwise the worker joined without TLS. */
 
     if (r < 0)
         return err_up(r);
     *out_problem = NULL;
     if (worker && worker->removed_ms != 0)
-        *out_problem = "this worker was removed: give it an empty directory and join again";
+        *out_problem = DISPATCH_REMOVED;
     else if (has_key && strcmp(worker->key, rpc->key) != 0)
         *out_problem = "a worker with this id is registered with another key: give this one an "
                        "empty directory";

@@ -94,6 +94,11 @@ static bool authority_changed(const struct enrolment *enrolment)
            memcmp(enrolment->trusted, enrolment->token.authority, sizeof enrolment->trusted) != 0;
 }
 
+bool enrolment_dials_own_cluster(const struct enrolment *enrolment)
+{
+    return enrolment->identity && !authority_changed(enrolment);
+}
+
 static int dial_for_certify(struct enrolment *enrolment, const char *token_problem,
                             struct tls_dial *out)
 {

@@ -48,6 +48,9 @@ void enrolment_secret(const struct enrolment *enrolment, const char *purpose,
 int enrolment_dial(struct enrolment *enrolment, int64_t wall_s, struct tls_dial *out,
                    bool *out_certify_only);
 
+/* Return whether enrolment_dial() trusts the authority that issued the worker's certificate. */
+bool enrolment_dials_own_cluster(const struct enrolment *enrolment);
+
 /* Return whether to request the next certificate. False for a while after
  * enrolment_build_request(). */
 bool enrolment_is_due(const struct enrolment *enrolment, uint64_t now_ms, int64_t wall_s);

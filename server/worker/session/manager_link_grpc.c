@@ -338,16 +338,21 @@ static Worker__CertifyResponse *unpack_certify_response(enum grpc_status status,
                              : NULL;
 }
 
-/* Answer the waiting Register. */
-static void answer_waiting(struct grpc *grpc, Worker__Outcome outcome, const char *leader,
-                           const char *message)
+/* Answer the waiting Register after a Certify that gave no certificate. Only the cluster that the
+ * worker belongs to can remove it, and not another one that a token names. */
+static void answer_waiting(struct grpc *grpc, const Worker__CertifyResponse *certified,
+                           const char *problem)
 {
     Worker__RegisterResponse response = WORKER__REGISTER_RESPONSE__INIT;
     struct manager_reply answer = {.call = LINK_REGISTER, .text = "", .response = &response.base};
 
-    response.outcome = outcome;
-    response.leader = (char *)leader;
-    response.message = (char *)message;
+    response.outcome = certified->outcome == WORKER__OUTCOME__NOT_LEADER
+                           ? WORKER__OUTCOME__NOT_LEADER
+                           : WORKER__OUTCOME__REFUSED;
+    response.leader = certified->leader;
+    response.message = (char *)problem;
+    response.term = certified->term;
+    response.is_removed = certified->is_removed && enrolment_dials_own_cluster(grpc->enrolment);
     grpc->owner.on_reply(grpc->owner.context, &answer);
 }
 
@@ -388,11 +393,7 @@ static void first_certify_ended(void *context, enum grpc_status status, const ch
     if (!problem)
         register_certified(grpc);
     else
-        answer_waiting(grpc,
-                       response->outcome == WORKER__OUTCOME__NOT_LEADER
-                           ? WORKER__OUTCOME__NOT_LEADER
-                           : WORKER__OUTCOME__REFUSED,
-                       response->leader, problem);
+        answer_waiting(grpc, response, problem);
     worker__certify_response__free_unpacked(response, NULL);
 }
 

@@ -38,6 +38,7 @@ struct session {
     enum phase phase;
     bool reporting;        /* A Report is in flight. */
     bool renewing;         /* A Renew is in flight. */
+    bool is_removed;       /* The session has ended for good. */
     bool logged_no_leader; /* The lack of a leader has been logged. */
     unsigned rounds;       /* Rounds since the last leader. */
     unsigned redirects, overload_retries, register_timeouts;
@@ -422,13 +423,20 @@ static void on_registered(struct session *session, const Worker__RegisterRespons
 
 static void on_refused(struct session *session, const Worker__RegisterResponse *response)
 {
+    /* A leader from before a recovery may know of a removal that the cluster has lost. */
+    if (response->is_removed && !check_term(session, response->term))
+        return;
     if (!session->refusal || strcmp(session->refusal, response->message) != 0)
         log_error("worker.refused manager=%s message=\"%s\"", manager_name(session),
                   response->message);
     free(session->refusal);
     session->refusal = mem_string(response->message);
     hang_up(session);
-    session->deadline_ms = session->now_ms + ROUND_MAX_MS;
+    session->is_removed = response->is_removed;
+    if (session->is_removed)
+        lookout_stop(&session->lookout);
+    else
+        session->deadline_ms = session->now_ms + ROUND_MAX_MS;
 }
 
 static void register_done(struct session *session, const Worker__RegisterResponse *response)
@@ -570,7 +578,8 @@ void session_on_reply(struct session *session, uint64_t now_ms, const struct man
 void session_on_lost(struct session *session, uint64_t now_ms, const char *reason, bool timed_out)
 {
     session->now_ms = now_ms;
-    abandon_manager(session, reason, timed_out);
+    if (!session->is_removed)
+        abandon_manager(session, reason, timed_out);
 }
 
 uint64_t session_deadline_ms(const struct session *session)
@@ -611,6 +620,11 @@ const struct manager_list *session_managers(const struct session *session)
 bool session_is_refused(const struct session *session)
 {
     return session->refusal != NULL;
+}
+
+bool session_is_removed(const struct session *session)
+{
+    return session->is_removed;
 }
 
 bool session_is_registered(const struct session *session)

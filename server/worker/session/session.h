@@ -112,3 +112,7 @@ bool session_is_registered(const struct session *session);
 
 /* Return whether a manager has refused the worker since it last registered. */
 bool session_is_refused(const struct session *session);
+
+/* Return whether the leader has reported that this worker was removed. The session then makes no
+ * more calls. */
+bool session_is_removed(const struct session *session);

@@ -164,6 +164,11 @@ bool worker_core_is_refused(const struct worker_core *core)
     return session_is_refused(core->session);
 }
 
+bool worker_core_is_removed(const struct worker_core *core)
+{
+    return session_is_removed(core->session);
+}
+
 bool worker_core_is_registered(const struct worker_core *core)
 {
     return session_is_registered(core->session);

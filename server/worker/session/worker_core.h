@@ -91,3 +91,4 @@ const struct manager_list *worker_core_managers(const struct worker_core *core);
 /* Whether the worker is registered with a leader, as far as it knows. */
 bool worker_core_is_registered(const struct worker_core *core);
 bool worker_core_is_refused(const struct worker_core *core); /* As in session.h. */
+bool worker_core_is_removed(const struct worker_core *core); /* As in session.h. */
