@@ -34,7 +34,7 @@ enum operation_kind {
 /* Whether the audit trail records the calls of an operation. */
 enum operation_record {
     RECORD_CHANGES, /* If it changes something. */
-    RECORD_ALWAYS,  /* It only reads, but returns credentials or the whole state. */
+    RECORD_ALWAYS,  /* It only reads, but returns secrets, credentials or the whole state. */
     RECORD_NEVER,   /* It changes nothing, whatever its kind is. */
 };
 

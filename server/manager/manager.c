@@ -23,6 +23,7 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/crash_handler.h"
 #include "server/manager/dispatch/rpc_server.h"
+#include "server/manager/features/audit/audit_copier.h"
 #include "server/manager/features/audit/audit_trail.h"
 #include "server/manager/features/balancing/address_reports.h"
 #include "server/manager/features/balancing/group_traffic.h"
@@ -222,6 +223,7 @@ static void close_loop(struct manager *manager)
     core_loop_close(&manager->core_loop);
     missed_close(manager->missed);
     tallies_close(manager->counters);
+    audit_copier_close(steal(manager->audit_copier));
     peer_mailbox_close(manager->mailbox);
     manager->transport.inquiries = NULL;
     inquiries_close(manager->inquiries);
@@ -347,6 +349,7 @@ int manager_main(int argc, char **argv)
     components_free(manager->components);
     pause_gate_fini(&manager->pause_gate);
     audit_trail_close(manager->audit);
+    audit_trail_close(manager->audit_copies);
     metrics_close(manager->metrics);
     log_service_close(manager->logs);
     tallies_free(manager->counters);

@@ -16,6 +16,7 @@
 #include "server/manager/components/lifecycle.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/dispatch/rpc_server.h"
+#include "server/manager/features/audit/audit_copier.h"
 #include "server/manager/features/audit/audit_record.h"
 #include "server/manager/features/audit/audit_trail.h"
 #include "server/manager/features/capacity/capacity_scaler.h"
@@ -76,6 +77,10 @@ static void publish_status(struct manager *manager)
                          status.ready != manager->logged_status.ready))
         rpc_server_notify(manager->rpc);
     record_level(manager, &status);
+    if (manager->audit_copier)
+        audit_copier_enable(manager->audit_copier,
+                            status.level >= AUDIT_COPIES_LEVEL &&
+                                status.voters.members + status.standbys.members > 1);
     manager->logged_status = status;
 }
 

@@ -45,9 +45,11 @@ struct manager {
     struct api *operators;
     struct rpc_server *rpc;
     struct peer_mailbox *mailbox;
-    struct audit_trail *audit; /* NULL if calls are not recorded. */
-    struct metrics *metrics;   /* NULL if this manager stores no metrics. */
-    struct log_service *logs;  /* NULL if this manager stores no logs. */
+    struct audit_trail *audit;         /* NULL if calls are not recorded. */
+    struct audit_trail *audit_copies;  /* The other managers' records; may be NULL. */
+    struct audit_copier *audit_copier; /* NULL if `audit` is, or while the manager stops. */
+    struct metrics *metrics;           /* NULL if this manager stores no metrics. */
+    struct log_service *logs;          /* NULL if this manager stores no logs. */
     struct tallies *counters;
     struct inquiries *inquiries;
     struct runner *runner;

@@ -12,6 +12,7 @@
 #include "server/consensus/members/peer_query.h"
 #include "server/manager/certificates/credentials.h"
 #include "server/manager/components/component.h"
+#include "server/manager/features/audit/audit_copier.h"
 #include "server/manager/features/audit/audit_trail.h"
 #include "server/manager/features/balancing/address_reports.h"
 #include "server/manager/features/balancing/request_errors.h"
@@ -35,8 +36,8 @@ static void on_audit_line(void *context, struct bytes line)
     lookup_add_line(context, line);
 }
 
-static void lookup_events(struct audit_trail *trail, const Cloudtrail__LookupEventsRequest *request,
-                          struct buffer *out)
+static void lookup_events(const struct manager *manager,
+                          const Cloudtrail__LookupEventsRequest *request, struct buffer *out)
 {
     Cloudtrail__LookupEventsResponse *response = (Cloudtrail__LookupEventsResponse *)message_new(
         &cloudtrail__lookup_events_response__descriptor);
@@ -45,27 +46,30 @@ static void lookup_events(struct audit_trail *trail, const Cloudtrail__LookupEve
         .wants_span = wants_span, .on_line = on_audit_line, .context = &lookup};
 
     lookup_begin(&lookup, request);
-    audit_trail_read(trail, &reader);
+    audit_trail_read(manager->audit, &reader);
+    if (manager->audit_copies)
+        audit_trail_read(manager->audit_copies, &reader);
     lookup_end(&lookup, response);
     peer_query_pack(&response->base, out);
     message_free(&response->base);
 }
 
-/* Answer CloudTrail's LookupEvents from this manager's own trail. The context is the audit trail;
- * if it is NULL, returns -ENOENT. */
+/* Answer CloudTrail's LookupEvents from the records that this manager stores. The context is the
+ * manager. */
 static int audit_lookup(void *context, const struct peer_query *query, struct buffer *out)
 {
+    const struct manager *manager = context;
     const struct operation *operation = &trail_api.operations[0];
     scope(message_free) ProtobufCMessage *request = NULL;
     int r;
 
     if (strcmp(query->action, operation->name) != 0)
         return -ENOSYS;
-    if (!context)
+    if (!manager->audit)
         return err_new(-ENOENT);
     r = peer_query_unpack(query, operation, &request);
     if (r == 0)
-        lookup_events(context, (const void *)request, out);
+        lookup_events(manager, (const void *)request, out);
     return err_up(r);
 }
 
@@ -75,11 +79,13 @@ static int handle_query(void *context, const struct peer_query *query, struct bu
     const struct manager *manager = context;
     struct forecast_context forecast = {manager->metrics, manager->store.env};
     struct cost_context cost = {manager->metrics, manager->store.env};
+    struct audit_copies copies = {manager->audit_copies, manager->startup.self.member.id};
     const struct {
         peer_query_handler *answer;
         void *context;
     } handlers[] = {
-        {audit_lookup, manager->audit},
+        {audit_lookup, context},
+        {audit_copies_store, &copies},
         {metric_query_handler, manager->metrics},
         {cost_answers, &cost},
         {forecast_query_handler, &forecast},
@@ -161,6 +167,32 @@ void manager_open_logs(struct manager *manager)
                   manager->options.dir, strerror(-r));
 }
 
+/* Return NULL if the trail is switched off or cannot be opened. */
+static struct audit_trail *open_trail(const struct manager_options *options, const char *name)
+{
+    scope(text_free) char *dir = mem_format("%s/%s", options->dir, name);
+    const uint64_t max_bytes = (uint64_t)options->audit_mb << 20;
+    struct audit_trail *trail = NULL;
+    int r = max_bytes ? audit_trail_open(dir, max_bytes, &trail) : 0;
+
+    if (r < 0)
+        log_error("audit.unavailable dir=\"%s\" error=\"%s\" help=\"no records are stored there "
+                  "until this manager is restarted\"",
+                  dir, strerror(-r));
+    return trail;
+}
+
+static void open_copier(struct manager *manager)
+{
+    scope(text_free) char *position_file = mem_format("%s/audit/copied", manager->options.dir);
+    const struct audit_copier_config config = {.trail = manager->audit,
+                                               .inquiries = manager->inquiries,
+                                               .position_file = position_file,
+                                               .self = manager->startup.self.member.id};
+
+    manager->audit_copier = audit_copier_open(&manager->loop, &config);
+}
+
 void manager_open_audit(struct manager *manager)
 {
     const struct inquiries_config config = {.self = manager->startup.self.member.id,
@@ -168,13 +200,11 @@ void manager_open_audit(struct manager *manager)
                                             .admits = admits_write,
                                             .send = manager_send,
                                             .context = manager};
-    uint64_t max_bytes = (uint64_t)manager->options.audit_mb << 20;
-    int r = max_bytes ? audit_trail_open(manager->options.dir, max_bytes, &manager->audit) : 0;
 
-    if (r < 0)
-        log_error("audit.unavailable dir=\"%s/audit\" error=\"%s\" help=\"calls are not recorded "
-                  "until this manager is restarted\"",
-                  manager->options.dir, strerror(-r));
+    manager->audit = open_trail(&manager->options, "audit");
+    manager->audit_copies = open_trail(&manager->options, "audit-copies");
     manager->inquiries = inquiries_open(&manager->loop, &config);
     manager->transport.inquiries = manager->inquiries;
+    if (manager->audit)
+        open_copier(manager);
 }

@@ -1,4 +1,5 @@
 """Every call that changes something is audited, with its caller, source, action, policy statement and result."""
+import base64
 import json
 import subprocess
 
@@ -68,6 +69,27 @@ def test_calls_are_recorded_with_their_caller_and_authorization(lab):
         assert SECRET not in path.read_text(), path
 
 
+def test_reads_of_secret_values_are_recorded_without_the_values(lab):
+    secrets, ssm = lab.client(service="secretsmanager"), lab.client(service="ssm")
+    secrets.create_secret(Name="read", SecretString=SECRET)
+    secrets.create_secret(Name="binary", SecretBinary=SECRET.encode())
+    ssm.put_parameter(Name="/read/db", Type="SecureString", Value=SECRET)
+    reader = As(lab.endpoint, user(lab, "reader", allow("*")))
+    secrets, ssm = reader.client("secretsmanager"), reader.client("ssm")
+    secrets.describe_secret(SecretId="read")
+    secrets.get_secret_value(SecretId="read")
+    secrets.get_secret_value(SecretId="binary")
+    ssm.get_parameter(Name="/read/db", WithDecryption=True)
+    ssm.get_parameters(Names=["/read/db"], WithDecryption=True)
+    ssm.get_parameters_by_path(Path="/read", WithDecryption=True)
+    ssm.get_parameter_history(Name="/read/db", WithDecryption=True)
+    login = reader.client("ecr").get_authorization_token()["authorizationData"][0]["authorizationToken"]
+    records, _ = audit(lab, "--user", "reader")
+    assert {each["eventName"] for each in records} == {
+        "GetSecretValue", "GetParameter", "GetParameters", "GetParametersByPath", "GetParameterHistory", "GetAuthorizationToken"}
+    assert not any(value in json.dumps(records) for value in (SECRET, base64.b64encode(SECRET.encode()).decode(), login))
+
+
 def test_an_ecs_event_lists_the_created_resource_first_and_keeps_the_others(lab):
     ecs, trail = lab.client(), lab.client(service="cloudtrail")
 
@@ -109,10 +131,11 @@ def test_each_manager_returns_the_audit_records_of_all_managers(lab):
     assert [each["additionalEventData"]["manager"] for each in records] == list(managers) and not complaint
     assert all(other == told["m1"] for other in told.values())
 
+    wait_until("it is copied", lambda: any(records[-1]["eventID"] in path.read_text() for path in lab.directory.glob("m[12]/audit-copies/*")))
     lab.cais("kill", "m3")
     records, complaint = audit(lab, "--name", "PutAccountSetting", where="m1")
     assert "manager m3 is not responding" in complaint
-    assert [each["additionalEventData"]["manager"] for each in records] == ["m1", "m2"]
+    assert records == told["m1"][0]
     lab.cais("start", "m3")
     wait_until("it tells again what it has recorded",
                lambda: audit(lab, "--name", "PutAccountSetting", where="m1") == told["m1"])
@@ -147,6 +170,22 @@ def test_nobody_without_a_key_fills_the_trail(one):
     records = [json.loads(line) for line in one.run_cais("m1", "audit", "--json").splitlines()]
     assert [(each["eventName"], each["userIdentity"]["userName"], each.get("errorCode")) for each in records] == [
         ("CreateAccessKey", "root", None), ("CreateCluster", "dora", "AccessDeniedException")]
+
+
+def test_records_from_before_a_second_manager_are_copied_to_it_once(one):
+    def copies(name):
+        return sum(path.read_text().count(f'"requestParameters":{{"clusterName":"{name}"') for path in one.path.glob("m2/audit-copies/*"))
+    one.bootstrap()
+    one.leader()
+    one.client("m1").create_cluster(clusterName="early")
+    one.join("m2", "b")
+    wait_until("it is copied", lambda: copies("early"))
+    one.stop("m1")
+    one.again("m1")
+    one.leader()
+    one.client("m1").create_cluster(clusterName="late")
+    wait_until("the next is copied", lambda: copies("late"))
+    assert copies("early") == copies("late")
 
 
 def test_audit_follow_prints_each_new_record_once(lab, tmp_path):

@@ -9,6 +9,7 @@
 
 #include "server/api/cloudtrail/lookup.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/manager/features/audit/audit_trail.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
@@ -19,7 +20,7 @@ static struct audit_trail *trail;
 
 static void open_trail(void)
 {
-    ck_assert_int_eq(audit_trail_open(scratch, MAX_BYTES, &trail), 0);
+    ck_assert_int_eq(audit_trail_open(scratch_path("audit"), MAX_BYTES, &trail), 0);
 }
 
 static void set_up(void)
@@ -210,6 +211,52 @@ TEST(each_record_is_written_or_counted_as_dropped)
     audit_trail_counts(trail, &counts);
     ck_assert_uint_eq(counts.written + counts.dropped, 2000);
     ck_assert_uint_gt(counts.written, 0);
+}
+
+/* Return the lines from `position` to the end. The caller frees the result. */
+static char *read_rest(struct audit_position *position)
+{
+    scope(buffer_fini) struct buffer lines = {0};
+    struct audit_position before;
+
+    (void)read_since(0); /* This waits for the writer. */
+    do {
+        before = *position;
+        ck_assert_int_eq(audit_trail_read_next(trail, position, 5 * LINE_BYTES, &lines), 0);
+    } while (memcmp(&before, position, sizeof before) != 0);
+    return mem_string(buffer_text(&lines));
+}
+
+TEST(a_position_follows_the_trail_across_files_and_its_lines_can_be_copied)
+{
+    enum { COUNT = 300 }; /* More than a file or the writer's queue holds. */
+    struct audit_position position = {0};
+    scope(text_free) char *lines = NULL, *rest = NULL;
+
+    for (unsigned i = 1; i <= COUNT; i++) {
+        add(i);
+        if (i % 50 == 0)
+            (void)read_since(UINT64_MAX);
+    }
+    lines = read_rest(&position);
+    ck_assert_uint_gt(position.file, 1);
+    rest = read_rest(&position);
+    ck_assert_str_eq(rest, "");
+
+    audit_trail_close(trail);
+    ck_assert_int_eq(audit_trail_open(scratch_path("copies"), MAX_BYTES, &trail), 0);
+    ck_assert(audit_trail_add_lines(trail, text_bytes(lines)));
+    ck_assert_uint_eq(read_since(0).count, COUNT);
+}
+
+TEST(a_position_beyond_the_end_starts_again, .rows = 2)
+{
+    struct audit_position position = {.file = 1 + (unsigned)_i, .offset = MAX_BYTES};
+    scope(text_free) char *lines = NULL;
+
+    add(1);
+    lines = read_rest(&position);
+    ck_assert_uint_gt(strlen(lines), LINE_BYTES);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

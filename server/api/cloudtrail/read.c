@@ -42,12 +42,11 @@ static Cloudtrail__Event *missing_event(const struct render *render, size_t part
     event->event_source = mem_string("cais.amazonaws.com");
     event->read_only = mem_string("true");
     SET(event, event_time, (int64_t)render->now_ms);
-    event->cloud_trail_event =
-        mem_format(RECORD_HEAD
-                   "%s\",\"eventName\":\"" MISSING_MANAGER "\",\"eventType\":\"AwsServiceEvent\","
-                   "\"errorMessage\":\"Manager %s does not answer: what it has recorded is missing "
-                   "here.\",\"additionalEventData\":{\"manager\":\"%s\"}}",
-                   id, manager, manager);
+    event->cloud_trail_event = mem_format(
+        RECORD_HEAD "%s\",\"eventName\":\"" MISSING_MANAGER "\",\"eventType\":\"AwsServiceEvent\","
+                    "\"errorMessage\":\"Manager %s does not answer: its latest records may be "
+                    "missing.\",\"additionalEventData\":{\"manager\":\"%s\"}}",
+        id, manager, manager);
     return event;
 }
 

@@ -90,7 +90,7 @@ static bool is_missing(const struct search *search, const json_t *event, json_t 
     if (!name || strcmp(name, MISSING_MANAGER) != 0 || !manager)
         return false;
     if (!json_object_get(search->missing, manager) && !json_object_get(missing, manager))
-        fprintf(stderr, "%s: manager %s is not responding: its records are missing here\n",
+        fprintf(stderr, "%s: manager %s is not responding: its latest records may be missing\n",
                 search->options->program, manager);
     json_object_set_new(missing, manager, json_true());
     return true;

@@ -67,11 +67,11 @@ static int find_files(struct audit_files *files)
     return err_up(r);
 }
 
-int audit_files_open(const char *manager_dir, uint64_t max_bytes, struct audit_files *out)
+int audit_files_open(const char *dir, uint64_t max_bytes, struct audit_files *out)
 {
     int r;
 
-    *out = (struct audit_files){.dir = mem_format("%s/audit", manager_dir),
+    *out = (struct audit_files){.dir = mem_string(dir),
                                 .max_bytes = max_bytes,
                                 .file_bytes = max_bytes / FILES < FILE_BYTES_MAX ? max_bytes / FILES
                                                                                  : FILE_BYTES_MAX,

@@ -26,7 +26,7 @@ struct audit_files {
 };
 
 /* Create the directory and scan the existing files. */
-int audit_files_open(const char *manager_dir, uint64_t max_bytes, struct audit_files *out);
+int audit_files_open(const char *dir, uint64_t max_bytes, struct audit_files *out);
 void audit_files_close(struct audit_files *files);
 
 /* Append complete lines, whose records lie in this time span. They must fit in one file. */

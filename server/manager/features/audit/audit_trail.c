@@ -149,28 +149,74 @@ static void *writer_main(void *context)
 
 /* ---- adding */
 
-void audit_trail_add(struct audit_trail *trail, struct buffer *line)
+static bool has_space(const struct audit_trail *trail, struct bytes line)
+{
+    return trail->waiting.len + line.len < trail->waiting_max;
+}
+
+/* Call with the lock held. */
+static void add_line(struct audit_trail *trail, struct bytes line)
 {
     uint64_t ms = 0;
 
-    (void)record_time((struct bytes){line->base, line->len}, &ms);
-    pthread_mutex_lock(&trail->lock);
+    (void)record_time(line, &ms);
     trail->added++;
-    if (trail->waiting.len + line->len >= trail->waiting_max) {
+    if (!has_space(trail, line)) {
         trail->finished++;
         note_dropped(trail, 1, "the disk cannot keep up with the calls to be recorded");
-    } else {
-        if (trail->waiting_count++ == 0)
-            trail->oldest_ms = trail->newest_ms = ms;
-        trail->oldest_ms = ms < trail->oldest_ms ? ms : trail->oldest_ms;
-        trail->newest_ms = ms > trail->newest_ms ? ms : trail->newest_ms;
-        buffer_append(&trail->waiting, line->base, line->len);
-        buffer_append_text(&trail->waiting, "\n");
-        if (trail->waiting_count == 1 || trail->waiting.len >= trail->waiting_max / 4)
-            pthread_cond_signal(&trail->wake);
+        return;
     }
+    if (trail->waiting_count++ == 0)
+        trail->oldest_ms = trail->newest_ms = ms;
+    trail->oldest_ms = ms < trail->oldest_ms ? ms : trail->oldest_ms;
+    trail->newest_ms = ms > trail->newest_ms ? ms : trail->newest_ms;
+    buffer_append(&trail->waiting, line.base, line.len);
+    buffer_append_text(&trail->waiting, "\n");
+    if (trail->waiting_count == 1 || trail->waiting.len >= trail->waiting_max / 4)
+        pthread_cond_signal(&trail->wake);
+}
+
+void audit_trail_add(struct audit_trail *trail, struct buffer *line)
+{
+    pthread_mutex_lock(&trail->lock);
+    add_line(trail, (struct bytes){line->base, line->len});
     pthread_mutex_unlock(&trail->lock);
     buffer_fini(line);
+}
+
+/* Wait until everything added so far is written. Call with the lock held. Returns false after
+ * FLUSH_MS. */
+static bool flush(struct audit_trail *trail)
+{
+    const struct timespec until = clock_deadline(FLUSH_MS);
+    const uint64_t added = trail->added;
+
+    trail->flush_requested = true;
+    pthread_cond_signal(&trail->wake);
+    while (trail->finished < added &&
+           pthread_cond_timedwait(&trail->wrote, &trail->lock, &until) != ETIMEDOUT)
+        ;
+    return trail->finished >= added;
+}
+
+bool audit_trail_add_lines(struct audit_trail *trail, struct bytes lines)
+{
+    const char *at = lines.base, *end = at + lines.len, *stop;
+    bool is_written = true;
+    uint64_t dropped;
+
+    pthread_mutex_lock(&trail->lock);
+    dropped = trail->counts.dropped;
+    for (; is_written && at < end && (stop = memchr(at, '\n', (size_t)(end - at))); at = stop + 1) {
+        const struct bytes line = {at, (size_t)(stop - at)};
+
+        is_written = has_space(trail, line) || flush(trail);
+        if (is_written)
+            add_line(trail, line);
+    }
+    is_written = is_written && flush(trail) && trail->counts.dropped == dropped;
+    pthread_mutex_unlock(&trail->lock);
+    return is_written;
 }
 
 void audit_trail_counts(struct audit_trail *trail, struct audit_counts *out)
@@ -182,31 +228,21 @@ void audit_trail_counts(struct audit_trail *trail, struct audit_counts *out)
 
 /* ---- reading */
 
-/* Wait until everything added so far is written. Returns with the lock held. */
-static void flush_and_lock(struct audit_trail *trail)
+/* Call with the lock held, before reading `files`. */
+static void await_writer(struct audit_trail *trail)
 {
-    const struct timespec until = clock_deadline(FLUSH_MS);
-    uint64_t added;
-
-    pthread_mutex_lock(&trail->lock);
-    added = trail->added;
-    trail->flush_requested = true;
-    pthread_cond_signal(&trail->wake);
-    while (trail->finished < added &&
-           pthread_cond_timedwait(&trail->wrote, &trail->lock, &until) != ETIMEDOUT)
-        ;
     while (trail->writing)
         pthread_cond_wait(&trail->wrote, &trail->lock);
 }
 
-static int read_whole(const char *path, uint64_t bytes, struct buffer *out)
+static int read_part(const char *path, uint64_t offset, uint64_t bytes, struct buffer *out)
 {
     scope(file_close) int fd = open(path, O_RDONLY | O_CLOEXEC);
 
     /* It was the oldest file, and has been removed. */
     if (fd < 0)
         return errno == ENOENT ? 0 : err_new(-errno);
-    return err_up(file_read_at(fd, 0, bytes, out));
+    return err_up(file_read_at(fd, offset, bytes, out));
 }
 
 /* Pass each complete line to the reader. */
@@ -233,8 +269,7 @@ static void read_lines(const struct buffer *bytes, const struct audit_reader *re
 static void cache_span(struct audit_trail *trail, const struct audit_file *read)
 {
     pthread_mutex_lock(&trail->lock);
-    while (trail->writing)
-        pthread_cond_wait(&trail->wrote, &trail->lock);
+    await_writer(trail);
     for (size_t i = 0; i < trail->files.count; i++)
         if (trail->files.items[i].number == read->number &&
             trail->files.items[i].bytes == read->bytes)
@@ -247,7 +282,7 @@ static void scan_audit_file(struct audit_trail *trail, const struct audit_file *
 {
     scope(buffer_fini) struct buffer bytes = {0};
     struct audit_file read = *file;
-    int r = read_whole(path, file->bytes, &bytes);
+    int r = read_part(path, 0, file->bytes, &bytes);
 
     if (r < 0) {
         log_warning("audit.unread file=\"%s\" error=\"%s\"", path, strerror(-r));
@@ -263,7 +298,9 @@ void audit_trail_read(struct audit_trail *trail, const struct audit_reader *read
     struct audit_file *files;
     size_t count;
 
-    flush_and_lock(trail);
+    pthread_mutex_lock(&trail->lock);
+    (void)flush(trail);
+    await_writer(trail);
     count = trail->files.count;
     files = mem_new_array(struct audit_file, count + 1);
     if (count > 0)
@@ -276,6 +313,54 @@ void audit_trail_read(struct audit_trail *trail, const struct audit_reader *read
             scan_audit_file(trail, &files[i], path, reader);
     }
     free(files);
+}
+
+/* Move the position to the next unread byte, and return how many follow it in its file. A position
+ * beyond the end, as after a power cut or the loss of the files, starts that part again. */
+static uint64_t seek_unread(const struct audit_files *files, struct audit_position *position)
+{
+    if (files->count > 0 && position->file > files->items[files->count - 1].number)
+        *position = (struct audit_position){0};
+    for (size_t i = 0; i < files->count; i++) {
+        const struct audit_file *file = &files->items[i];
+
+        if (file->number < position->file)
+            continue;
+        if (file->number > position->file || position->offset > file->bytes)
+            *position = (struct audit_position){.file = file->number};
+        if (position->offset < file->bytes)
+            return file->bytes - position->offset;
+    }
+    return 0;
+}
+
+int audit_trail_read_next(struct audit_trail *trail, struct audit_position *position,
+                          size_t max_bytes, struct buffer *out)
+{
+    scope(buffer_fini) struct buffer part = {0};
+    scope(text_free) char *path = NULL;
+    const uint8_t *last;
+    uint64_t len;
+    int r;
+
+    pthread_mutex_lock(&trail->lock);
+    await_writer(trail);
+    len = seek_unread(&trail->files, position);
+    pthread_mutex_unlock(&trail->lock);
+    if (len == 0)
+        return 0;
+    len = len < max_bytes ? len : max_bytes;
+    path = audit_file_path(&trail->files, position->file);
+    r = read_part(path, position->offset, len, &part);
+    if (r < 0)
+        return err_up(r);
+    last = part.len > 0 ? memrchr(part.base, '\n', part.len) : NULL;
+    if (last) {
+        len = (uint64_t)(last + 1 - part.base);
+        buffer_append(out, part.base, len);
+    }
+    position->offset += len;
+    return 0;
 }
 
 /* ---- lifecycle */
@@ -302,13 +387,13 @@ static void trail_free(struct audit_trail *trail)
     free(trail);
 }
 
-int audit_trail_open(const char *manager_dir, uint64_t max_bytes, struct audit_trail **out)
+int audit_trail_open(const char *dir, uint64_t max_bytes, struct audit_trail **out)
 {
     struct audit_trail *trail = mem_new(struct audit_trail);
     int r;
 
     init_locks(trail);
-    r = audit_files_open(manager_dir, max_bytes, &trail->files);
+    r = audit_files_open(dir, max_bytes, &trail->files);
     trail->waiting_max =
         trail->files.file_bytes < WAITING_BYTES ? trail->files.file_bytes : WAITING_BYTES;
     if (r == 0)

@@ -1,5 +1,5 @@
 /*
- * One manager's audit trail: records in files under DIR/audit, one JSON object per line.
+ * An audit trail: records in the files of one directory, one JSON object per line.
  *
  * Any thread may add records. A dedicated thread writes them in batches, so that the disk never
  * blocks the API. Records are buffered in memory; if the buffer is full or a write fails, they are
@@ -23,13 +23,16 @@ struct audit_counts {
 };
 
 /* `max_bytes` limits the total size of the files. Creates the directory. The caller closes *out. */
-int audit_trail_open(const char *manager_dir, uint64_t max_bytes, struct audit_trail **out);
+int audit_trail_open(const char *dir, uint64_t max_bytes, struct audit_trail **out);
 
 /* Write the pending records and free the trail, which no thread may use any more. Accepts NULL. */
 void audit_trail_close(struct audit_trail *trail);
 
 /* Add a record: one line without the newline. Takes ownership of the contents of `line`. */
 void audit_trail_add(struct audit_trail *trail, struct buffer *line);
+
+/* Add complete lines, and wait until they are written. Return false if some may have been lost. */
+bool audit_trail_add_lines(struct audit_trail *trail, struct bytes lines);
 
 void audit_trail_counts(struct audit_trail *trail, struct audit_counts *out);
 
@@ -43,3 +46,13 @@ struct audit_reader {
 /* Read the files, newest first, including everything added before the call. An unreadable file is
  * logged and skipped. Thread-safe. */
 void audit_trail_read(struct audit_trail *trail, const struct audit_reader *reader);
+
+/* A place between two lines. All zeroes is before the first. */
+struct audit_position {
+    uint64_t file, offset;
+};
+
+/* Append some of the written lines that follow `position`, at most `max_bytes`, and advance it. It
+ * stays only at the end of the trail. Lines that are gone or longer are skipped. Thread-safe. */
+int audit_trail_read_next(struct audit_trail *trail, struct audit_position *position,
+                          size_t max_bytes, struct buffer *out);
