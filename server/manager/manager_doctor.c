@@ -19,6 +19,7 @@
 #include "server/manager/features/backups/backups.h"
 #include "server/manager/features/doctor/port_plan.h"
 #include "server/manager/features/doctor/survival.h"
+#include "server/manager/features/logs/log_service.h"
 #include "server/manager/http/https.h"
 #include "server/manager/manager_internal.h"
 #include "server/manager/settings/sync.h"
@@ -217,6 +218,8 @@ static int inspect_own_machine(const struct manager *manager, struct buffer *out
 
     if (r == 0)
         r = inspect_backup_files(manager, inspection);
+    if (r == 0)
+        r = log_service_inspect(manager->logs, inspection);
     if (r < 0)
         return err_up(r);
     inspect_machine(inspection, manager->options.dir);

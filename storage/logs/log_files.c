@@ -219,30 +219,21 @@ uint64_t store_files_bytes(const struct store_files *files)
     return bytes;
 }
 
-/* Remove a file, and drop its chunks from the index. Returns how many lines they had. */
-static uint64_t remove_file(struct store_files *files, size_t index)
+/* Remove a file, and drop its chunks from the index. */
+static void remove_file(struct store_files *files, size_t index)
 {
     scope(text_free) char *path = store_file_path(files->dir, files->files[index].number, true);
-    uint64_t number = files->files[index].number, lines = 0;
+    uint64_t number = files->files[index].number;
     size_t kept = 0;
 
     unlink(path);
-    for (size_t i = 0; i < files->chunk_count; i++) {
-        if (files->chunks[i].file == number)
-            lines += files->chunks[i].head.lines;
-        else
+    for (size_t i = 0; i < files->chunk_count; i++)
+        if (files->chunks[i].file != number)
             files->chunks[kept++] = files->chunks[i];
-    }
     files->chunk_count = kept;
     files->file_count--;
     memmove(files->files + index, files->files + index + 1,
             (files->file_count - index) * sizeof *files->files);
-    return lines;
-}
-
-uint64_t store_files_drop_oldest(struct store_files *files)
-{
-    return files->file_count > 0 ? remove_file(files, 0) : 0;
 }
 
 /* Zero the header first, so that a partial chunk is never found again. If the file system cannot
@@ -298,4 +289,96 @@ void store_files_remove_chunks(struct store_files *files,
     for (size_t i = files->file_count; i-- > 0;)
         if (!has_chunks(files, files->files[i].number))
             remove_file(files, i);
+}
+
+/* ---- shrinking */
+
+/* A group's part of the store. */
+struct share {
+    uint64_t group, bytes;
+    const struct chunk_location **oldest; /* Its remaining chunks, in order. */
+    size_t excess_count;                  /* How many of its chunks are to be removed. */
+};
+
+struct shares {
+    const struct chunk_location **chunks; /* Sorted by group, and then by age. */
+    struct share *items;                  /* Sorted by group. */
+    size_t count, capacity;
+};
+
+static int compare_chunks(const void *a, const void *b)
+{
+    const struct chunk_location *const *first = a, *const *second = b;
+
+    if ((*first)->head.group != (*second)->head.group)
+        return (*first)->head.group < (*second)->head.group ? -1 : 1;
+    return (*first > *second) - (*first < *second);
+}
+
+static void find_shares(const struct store_files *files, struct shares *out)
+{
+    out->chunks = mem_new_array(const struct chunk_location *, files->chunk_count + 1);
+    for (size_t i = 0; i < files->chunk_count; i++)
+        out->chunks[i] = &files->chunks[i];
+    qsort(out->chunks, files->chunk_count, sizeof(const struct chunk_location *), compare_chunks);
+    for (size_t i = 0; i < files->chunk_count; i++) {
+        const struct chunk_head *head = &out->chunks[i]->head;
+
+        if (out->count == 0 || out->items[out->count - 1].group != head->group) {
+            mem_reserve(out->items, out->count, out->capacity);
+            out->items[out->count++] = (struct share){head->group, .oldest = &out->chunks[i]};
+        }
+        out->items[out->count - 1].bytes += chunk_bytes(head);
+    }
+}
+
+/* Choose the oldest chunk of the largest group. Return its size, or 0 if none is left. */
+static uint64_t choose_chunk(struct shares *shares)
+{
+    struct share *largest = NULL;
+    uint64_t bytes;
+
+    for (size_t i = 0; i < shares->count; i++)
+        if (shares->items[i].bytes > (largest ? largest->bytes : 0))
+            largest = &shares->items[i];
+    if (!largest)
+        return 0;
+    bytes = chunk_bytes(&(*largest->oldest++)->head);
+    largest->bytes -= bytes;
+    largest->excess_count++;
+    return bytes;
+}
+
+static int compare_share(const void *key, const void *item)
+{
+    const uint64_t group = *(const uint64_t *)key, other = ((const struct share *)item)->group;
+
+    return (group > other) - (group < other);
+}
+
+static bool take_excess(void *context, const struct chunk_head *head)
+{
+    const struct shares *shares = context;
+    struct share *share =
+        bsearch(&head->group, shares->items, shares->count, sizeof *share, compare_share);
+
+    if (!share || share->excess_count == 0)
+        return false;
+    share->excess_count--;
+    return true;
+}
+
+void store_files_shrink(struct store_files *files, uint64_t max_bytes)
+{
+    uint64_t bytes = store_files_bytes(files), chosen;
+    struct shares shares = {0};
+
+    find_shares(files, &shares);
+    while (bytes > max_bytes && (chosen = choose_chunk(&shares)) > 0)
+        bytes -= chosen < bytes ? chosen : bytes;
+    store_files_remove_chunks(files, take_excess, &shares);
+    free(shares.chunks);
+    free(shares.items);
+    while (files->file_count > 1 && store_files_bytes(files) > max_bytes)
+        remove_file(files, 0);
 }

@@ -50,10 +50,11 @@ int store_files_add(struct store_files *files, uint64_t number, struct bytes chu
 
 uint64_t store_files_bytes(const struct store_files *files);
 
-/* Remove the oldest file. Returns how many lines it had. */
-uint64_t store_files_drop_oldest(struct store_files *files);
+/* Remove the oldest chunks of whichever group is largest, until `max_bytes` remain. If the file
+ * system cannot free parts of files, remove the oldest files too, but never the last. */
+void store_files_shrink(struct store_files *files, uint64_t max_bytes);
 
-/* Remove the chunks for which is_expired() returns true. */
+/* Remove the chunks for which is_expired() returns true. It is called for each, in order. */
 void store_files_remove_chunks(struct store_files *files,
                                bool (*is_expired)(void *context, const struct chunk_head *head),
                                void *context);

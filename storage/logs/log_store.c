@@ -158,14 +158,61 @@ static int write_finished(const struct log_store *store, const struct open_file 
     return err_up(r);
 }
 
-/* Enforce the size limit. Returns how many lines were dropped. */
-static uint64_t enforce_size_limit(const struct log_store *store, struct store_files *files)
+static struct group_loss *find_loss(const struct log_store *store, uint64_t group)
 {
-    uint64_t dropped = 0;
+    for (size_t i = 0; i < store->loss_count; i++)
+        if (store->losses[i].group == group)
+            return &store->losses[i];
+    return NULL;
+}
 
-    while (files->file_count > 1 && store_files_bytes(files) > store->config.max_bytes)
-        dropped += store_files_drop_oldest(files);
-    return dropped;
+static void record_loss(struct log_store *store, const struct chunk_head *head)
+{
+    struct group_loss *loss;
+
+    pthread_mutex_lock(&store->lock);
+    loss = find_loss(store, head->group);
+    if (!loss) {
+        store->losses = mem_resize(store->losses, store->loss_count + 1, sizeof *store->losses);
+        loss = &store->losses[store->loss_count++];
+        *loss = (struct group_loss){.group = head->group};
+    }
+    if (head->newest_ms > loss->newest_ms)
+        loss->newest_ms = head->newest_ms;
+    store->counts.dropped += head->lines;
+    pthread_mutex_unlock(&store->lock);
+}
+
+static void enforce_size_limit(struct log_store *store, struct store_files *files)
+{
+    scope(store_files_close) struct store_files before = {0};
+    size_t kept = 0;
+
+    if (store_files_bytes(files) <= store->config.max_bytes)
+        return;
+    store_files_copy(files, &before);
+    store_files_shrink(files, store->config.max_bytes);
+    for (size_t i = 0; i < before.chunk_count; i++) {
+        const struct chunk_location *chunk = &before.chunks[i];
+
+        if (kept < files->chunk_count && files->chunks[kept].file == chunk->file &&
+            files->chunks[kept].at == chunk->at)
+            kept++;
+        else
+            record_loss(store, &chunk->head);
+    }
+}
+
+uint64_t log_store_dropped_until_ms(struct log_store *store, uint64_t group)
+{
+    const struct group_loss *loss;
+    uint64_t newest_ms;
+
+    pthread_mutex_lock(&store->lock);
+    loss = find_loss(store, group);
+    newest_ms = loss ? loss->newest_ms : 0;
+    pthread_mutex_unlock(&store->lock);
+    return newest_ms;
 }
 
 static void swap_files(struct store_files *one, struct store_files *other)
@@ -180,7 +227,6 @@ int log_store_finish(struct log_store *store)
 {
     scope(store_files_close) struct store_files files = {0};
     struct open_file *finished;
-    uint64_t dropped;
     int r = store->full ? 0 : rotate_file(store);
 
     if (r < 0 || !store->full)
@@ -189,11 +235,10 @@ int log_store_finish(struct log_store *store)
     r = write_finished(store, store->full, &files);
     if (r < 0)
         return err_up(r);
-    dropped = enforce_size_limit(store, &files);
+    enforce_size_limit(store, &files);
     pthread_mutex_lock(&store->lock);
     swap_files(&store->files, &files);
     finished = steal(store->full);
-    store->counts.dropped += dropped;
     pthread_mutex_unlock(&store->lock);
     open_file_release(finished);
     return 0;
@@ -284,7 +329,7 @@ int log_store_open(const struct log_store_config *config, struct log_store **out
     must_succeed(pthread_mutex_init(&store->lock, NULL));
     r = store_files_open(store->dir, &store->files, recover_file, store);
     if (r == 0) {
-        store->counts.dropped = enforce_size_limit(store, &store->files);
+        enforce_size_limit(store, &store->files);
         find_deleted(store);
         r = open_file_create(store->dir, store->files.last + 1, &store->current);
     }
@@ -303,6 +348,7 @@ void log_store_close(struct log_store *store)
     for (size_t i = 0; i < store->deleted_count; i++)
         log_batch_fini(&store->deleted[i].streams);
     free(store->deleted);
+    free(store->losses);
     open_file_release(store->current);
     open_file_release(store->full);
     store_files_close(&store->files);

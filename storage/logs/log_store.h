@@ -7,8 +7,8 @@
  * Incoming lines are appended to a file as small chunks (chunk.h), and held in memory. When there
  * are enough for large chunks, which compress well and have a word filter, the owner has them
  * written to a finished file. Chunks older than their group's retention are punched out of it. The
- * total size of the finished files is limited by removing the oldest one, whose lines are counted
- * as dropped.
+ * total size of the finished files is limited by removing the oldest chunks of the largest group,
+ * whose lines are counted as dropped.
  *
  * Torn and damaged chunks are skipped. Any thread may call these functions, but only one at a time
  * may finish or expire. Appends and searches wait for neither of those, nor for each other.
@@ -88,6 +88,9 @@ struct log_store_counts {
 };
 
 void log_store_counts(struct log_store *store, struct log_store_counts *out);
+
+/* Return the time of the group's newest line that was dropped since this store was opened, or 0. */
+uint64_t log_store_dropped_until_ms(struct log_store *store, uint64_t group);
 
 /* Return a snapshot of the groups' sizes. The caller frees the result. */
 struct log_sizes *log_store_sizes(struct log_store *store);

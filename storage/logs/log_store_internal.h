@@ -15,6 +15,11 @@ struct deleted_streams {
     struct log_batch streams;
 };
 
+/* The newest line of a group that was dropped for lack of space. */
+struct group_loss {
+    uint64_t group, newest_ms;
+};
+
 struct log_store {
     struct log_store_config config;
     char *dir;
@@ -28,6 +33,8 @@ struct log_store {
     struct open_file *full;       /* The file being finished, or NULL. */
     struct deleted_streams *deleted;
     size_t deleted_count;
+    struct group_loss *losses;
+    size_t loss_count;
     struct log_store_counts counts;
 };
 

@@ -1,6 +1,9 @@
 """An item of `cais doctor --production` that was ok fails when what it is about breaks. test_guides.py follows the whole guide."""
+import contextlib
 import json
+import os
 import subprocess
+import time
 
 import pytest
 
@@ -86,3 +89,25 @@ def test_a_service_whose_tasks_all_run_but_keep_crashing(fresh_lab):
     ecs.register_task_definition(family="crash", containerDefinitions=[{"name": "main", "image": "host", "memory": 16, "command": ["sh", "-c", script]}])
     ecs.create_service(serviceName="crash", taskDefinition="crash", desiredCount=1)
     await_item(lambda *words: fresh_lab.run_cais(*words, "--dir", fresh_lab.directory).stdout, "services", "failed", "3 task failures in the last 10 minutes")
+
+
+def test_a_log_group_that_lost_lines_within_its_retention(tmp_path):
+    with contextlib.closing(managers.Managers(tmp_path)) as one:
+        one.bootstrap("m1", "a", "--logs-mb", 1)
+        one.leader()
+        logs, now_ms = one.client("m1", service="logs"), int(time.time() * 1000)
+
+        def put(group, messages):
+            logs.put_log_events(logGroupName=group, logStreamName="s", logEvents=[{"timestamp": now_ms - 2 * 86_400_000, "message": each} for each in messages])
+
+        def findings():
+            return [each for each in json.loads(one.run_cais("m1", "doctor", "--json", check=False))["findings"] if each["check"] == "logs"]
+        for group in ("quiet", "loud"):
+            logs.create_log_group(logGroupName=group)
+            logs.create_log_stream(logGroupName=group, logStreamName="s")
+        put("quiet", ["the oldest line"])
+        found, = harness.wait_until("lines are dropped", lambda: put("loud", [os.urandom(2000).hex() for _ in range(100)]) or findings())
+        assert found["severity"] == "problem" and "log group loud" in json.dumps(found)
+        assert len(logs.get_log_events(logGroupName="quiet", logStreamName="s")["events"]) == 1
+        logs.put_retention_policy(logGroupName="loud", retentionInDays=1)
+        assert not findings()

@@ -356,6 +356,20 @@ TEST(the_oldest_goes_when_there_is_no_room)
     }
 }
 
+TEST(a_flood_drops_only_its_own_group)
+{
+    const struct log_search quiet = {.group = OTHER, .until_ms = UINT64_MAX};
+
+    log_store_close(store);
+    open_store(64 << 10, 4096);
+    append(OTHER, "a", 10, "oldest");
+    append_many(0, 3000);
+    ck_assert_found(&quiet, 10, false, "oldest ");
+    ck_assert_uint_eq(log_store_dropped_until_ms(store, OTHER), 0);
+    ck_assert_uint_ge(log_store_dropped_until_ms(store, GROUP), 1000);
+    ck_assert_uint_lt(log_store_dropped_until_ms(store, GROUP), 1000 + 2999);
+}
+
 /* Write a file from hexadecimal digits, and reopen the store. */
 static void load_file(const char *name, const char *digits)
 {

@@ -38,17 +38,22 @@ struct retention_list {
     uint64_t now_ms;
 };
 
+static uint64_t oldest_retained_ms(const State__LogGroup *group, uint64_t now_ms)
+{
+    uint64_t span_ms = (uint64_t)group->retention_days * DAY_MS;
+
+    return span_ms > 0 && span_ms < now_ms ? now_ms - span_ms : 0;
+}
+
 static int read_retentions(struct txn *txn, struct retention_list *all)
 {
     scope(scan_fini) struct scan scan = scan_all(txn, &log_group_table);
     const State__LogGroup *record;
 
     while (scan_next(&scan, &record)) {
-        uint64_t span_ms = (uint64_t)record->retention_days * DAY_MS;
-
         all->items = mem_resize(all->items, all->count + 1, sizeof *all->items);
-        all->items[all->count++] = (struct retention){
-            record->id, span_ms > 0 && span_ms < all->now_ms ? all->now_ms - span_ms : 0};
+        all->items[all->count++] =
+            (struct retention){record->id, oldest_retained_ms(record, all->now_ms)};
     }
     return err_up(scan.error);
 }
@@ -79,6 +84,38 @@ static void clean_up(struct log_service *service)
     free(all.items);
 }
 
+static int inspect_groups(struct log_service *service, struct txn *txn,
+                          Operator__Inspection *inspection)
+{
+    static const struct finding_kind missed = {
+        SEVERITY_PROBLEM, "logs",
+        "Raise the manager's logs-mb and restart it, or shorten the retention of the largest "
+        "groups."};
+    scope(scan_fini) struct scan scan = scan_all(txn, &log_group_table);
+    const uint64_t now_ms = core_loop_wall_ms();
+    const State__LogGroup *group;
+
+    while (scan_next(&scan, &group))
+        if (log_store_dropped_until_ms(service->store, group->id) >
+            oldest_retained_ms(group, now_ms))
+            inspection_add(inspection, &missed, NULL,
+                           "for lack of space, it has dropped lines that the log group %s should "
+                           "retain",
+                           group->name);
+    return err_up(scan.error);
+}
+
+int log_service_inspect(struct log_service *service, Operator__Inspection *inspection)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    int r;
+
+    if (!service)
+        return 0;
+    r = read_stale(service->env, &txn);
+    return err_up(r < 0 ? r : inspect_groups(service, txn, inspection));
+}
+
 static void log_losses(struct log_service *service)
 {
     struct log_store_counts counts;
@@ -86,8 +123,8 @@ static void log_losses(struct log_service *service)
     log_store_counts(service->store, &counts);
     if (counts.dropped > service->logged.dropped)
         log_warning("logs.dropped lines=%" PRIu64 " bytes=%" PRIu64
-                    " help=\"the oldest lines were dropped: raise --logs-mb, or set how long lines "
-                    "are needed with put-retention-policy\"",
+                    " help=\"the largest groups lost their oldest lines: raise --logs-mb, or set "
+                    "how long lines are needed with put-retention-policy\"",
                     counts.dropped - service->logged.dropped, counts.bytes);
     if (counts.damaged > service->logged.damaged)
         log_warning("logs.damaged chunks=%" PRIu64, counts.damaged - service->logged.damaged);

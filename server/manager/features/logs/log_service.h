@@ -10,6 +10,7 @@
 #include "server/consensus/members/peer_query.h"
 #include "server/manager/features/logs/log_writers.h"
 #include "server/manager/features/logs/tallies.h"
+#include "server/model/doctor/findings.h"
 #include "storage/env/env.h"
 #include "storage/logs/log_store.h"
 
@@ -47,6 +48,9 @@ void log_service_record_progress(struct log_service *service, const struct log_p
 void log_service_count(struct log_service *service, const State__LogGroup *group,
                        const struct log_batch *lines, const struct tally_run *runs,
                        size_t run_count, uint64_t *left_us);
+
+/* Add a finding for each group that has lost lines within its retention. Accepts a NULL service. */
+int log_service_inspect(struct log_service *service, Operator__Inspection *inspection);
 
 /* Like log_store_sizes(). Returns NULL if `service` is NULL. */
 struct log_sizes *log_service_sizes(struct log_service *service);
