@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "server/base/mem.h"
@@ -11,10 +10,19 @@
 #include "server/cli/reply.h"
 #include "server/manager/manager_options.h"
 #include "server/setup/defaults.h"
-#include "server/setup/files.h"
+#include "server/system/directory_lock.h"
 #include "server/system/settings.h"
+#include "storage/files/file.h"
 
-enum { REQUEST_TIMEOUT_MS = 10000, MIN_VALIDITY_S = 60 * 60, ENOUGH_MANAGERS = 3 };
+enum {
+    REQUEST_TIMEOUT_MS = 10000,
+    POLL_MS = 20,
+    ENOUGH_MANAGERS = 3,
+    TOKEN_LIFE_S = 60 * 60,
+    MANAGER_JOINS = ENOUGH_MANAGERS - 1,
+    WORKER_JOINS = 5,
+    TOKEN_JOINS_LEVEL = 5,
+};
 
 /* Call an operator action on the local manager. Takes ownership of `request`. Return the response,
  * or NULL with an error message in *out_problem; the caller frees either. */
@@ -33,53 +41,56 @@ static json_t *call_manager(const char *dir, const char *action, json_t *request
     return NULL;
 }
 
-static bool is_token_usable(const char *dir, const char *text)
+/* A cluster whose upgrade has not finished cannot count joins. */
+static bool counts_joins(const char *dir)
 {
-    scope(text_free) char *problem = NULL;
-    scope(text_free) char *id = NULL;
-    struct token token;
-    json_t *response, *entry;
-    bool found = false;
-    size_t i;
+    struct client_response response = {0};
+    bool is_older = client_get_local(dir, "/cais/status", REQUEST_TIMEOUT_MS, &response) == 0 &&
+                    reply_number(response.body, "level") < TOKEN_JOINS_LEVEL;
 
-    if (token_parse(text, &token) != 0)
-        return false;
-    id = mem_format("%08x", token.id);
-    response = call_manager(dir, "ListTokens", json_object(), &problem);
-    json_array_foreach(json_object_get(response, "tokens"), i, entry)
-    {
-        const char *listed = reply_text(entry, "id"), *status = reply_text(entry, "status");
-        double expires_s = json_number_value(json_object_get(entry, "expiresAt"));
-
-        if (listed && status && strcmp(listed, id) == 0)
-            found =
-                strcmp(status, "ACTIVE") == 0 && expires_s > (double)(time(NULL) + MIN_VALIDITY_S);
-    }
-    json_decref(response);
-    return found;
+    json_decref(response.body);
+    return !is_older;
 }
 
 char *invitation_token(const char *dir, const char *role, char out[TOKEN_TEXT])
 {
-    scope(text_free) char *path = mem_format("%s/%s.token", dir, role);
-    scope(text_free) char *line = NULL;
-    scope(buffer_fini) struct buffer saved = {0};
+    json_t *request = json_pack("{s:s, s:i}", "role", role, "ttlSeconds", TOKEN_LIFE_S);
+    json_auto_t *response = NULL;
     char *problem = NULL;
-    json_t *response;
 
-    (void)setup_file_read(path, 0, &saved);
-    snprintf(out, TOKEN_TEXT, "%.*s", (int)strcspn(buffer_text(&saved), "\n"), buffer_text(&saved));
-    if (is_token_usable(dir, out))
-        return NULL;
-    response = call_manager(dir, "CreateToken", json_pack("{s:s}", "role", role), &problem);
-    if (!response)
-        return problem;
+    if (counts_joins(dir))
+        json_object_set_new(request, "maxJoins",
+                            json_integer(strcmp(role, "manager") ? WORKER_JOINS : MANAGER_JOINS));
+    response = call_manager(dir, "CreateToken", request, &problem);
     snprintf(out, TOKEN_TEXT, "%s",
              reply_text(response, "token") ? reply_text(response, "token") : "");
-    json_decref(response);
-    line = mem_format("%s\n", out);
-    (void)setup_file_write(path, line); /* If this fails, the next call creates another token. */
-    return NULL;
+    return problem;
+}
+
+/* A token that cannot be revoked has usually expired and been removed. */
+static void withdraw_file(const char *dir, const char *role)
+{
+    scope(text_free) char *path = mem_format("%s/%s.token", dir, role);
+    scope(text_free) char *id = NULL, *problem = NULL;
+    char text[TOKEN_TEXT];
+    struct token token;
+
+    if (file_read_text(path, text, sizeof text) > 0 && token_parse(token_trim(text), &token) == 0) {
+        id = mem_format("%08x", token.id);
+        json_decref(call_manager(dir, "RevokeToken", json_pack("{s:s}", "id", id), &problem));
+    }
+    unlink(path);
+}
+
+void invitation_withdraw_files(const char *dir, bool are_due)
+{
+    for (unsigned ms = 0; are_due && ms < REQUEST_TIMEOUT_MS; ms += POLL_MS) {
+        if (directory_has(dir, "manager.token")) /* It is written last. */
+            break;
+        usleep(POLL_MS * 1000);
+    }
+    withdraw_file(dir, "manager");
+    withdraw_file(dir, "worker");
 }
 
 static void print_command(const struct config_file *file, const char *role, const char *port_name,
@@ -123,8 +134,10 @@ void invitation_print(const struct config_file *file)
         printf("\nTo run tasks on this machine:\n\n    cais setup worker\n");
     printf("\nTo run tasks on a machine without a manager:\n");
     print_command(file, "worker", "rpc-port", SETUP_RPC_PORT);
-    printf("\n"
-           "The tokens are secret and expire within a day. The console is at\n"
-           "https://%s/console; `cais keys create NAME` creates a key to sign in with.\n",
-           api);
+    printf(
+        "\n"
+        "The tokens are secret. They last an hour, and admit %d managers and %d workers; run this\n"
+        "command again for new ones. The console is at\n"
+        "https://%s/console; `cais keys create NAME` creates a key to sign in with.\n",
+        MANAGER_JOINS, WORKER_JOINS, api);
 }

@@ -9,10 +9,14 @@
 #include "server/net/tls/join_token.h"
 #include "server/setup/config_file.h"
 
-/* Get a join token from the manager in `dir`. Reuses DIR/ROLE.token if it is valid for at least
- * another hour; otherwise creates a token and saves it there. Return NULL, or an error message that
- * the caller frees. */
+/* Create a join token at the manager in `dir`. It lasts an hour and a few joins, because it is
+ * pasted into command lines, and is not saved. Return NULL, or an error message that the caller
+ * frees. */
 char *invitation_token(const char *dir, const char *role, char out[TOKEN_TEXT]);
+
+/* Revoke the tokens in DIR/ROLE.token, and delete those files. `are_due`: the manager has just
+ * created its cluster, and may not have written them yet. */
+void invitation_withdraw_files(const char *dir, bool are_due);
 
 /* Print the next steps for the manager configured by `file`. */
 void invitation_print(const struct config_file *file);

@@ -162,6 +162,9 @@ static void print_summary(const struct setup *setup, const char *state)
     scope(text_free) char *how = node_service_describe(&setup->service, setup->plan.dir);
     bool is_manager = request->role == TOKEN_MANAGER;
 
+    if (is_manager)
+        invitation_withdraw_files(setup->plan.dir,
+                                  setup->plan.is_new && setting(setup, "bootstrap", NULL));
     if (request->json) {
         print_summary_json(setup);
         return;

@@ -56,6 +56,7 @@ def test_the_guide_word_for_word(site, capsys):
         done = shell(site.machines[step.machine], command) if step.machine else machines.run("env", "-i", "sh", "-c", command)
         assert not step.lacks(done.stdout), f"{command}\n{done.stdout}{done.stderr}"
         printed += done.stdout
+    site.first_join = re.search(r"cais setup manager --join .*", printed).group()
     with capsys.disabled():
         print(f"\nThe commands of {guide.PAGE.name} took {time.monotonic() - began:.1f} s, without installing packages.")
     assert "https://192.168.1.11:4510/console" in printed
@@ -66,10 +67,18 @@ def test_the_guide_word_for_word(site, capsys):
 
 def test_no_token_is_left_and_no_second_cluster_can_begin(site):
     for machine in (site.machines["a"], site.machines["b"]):
-        assert "CAIS1" not in traces(machine)
+        assert "CAIS1" not in traces(machine) and not list(machine.file("/var/lib/cais").glob("*/*.token"))
         files = sorted(machine.file("/etc/cais").iterdir())
         assert [(each.name, stat.S_IMODE(each.stat().st_mode)) for each in files] == [("manager.conf", 0o600), ("worker.conf", 0o600)]
         assert not any(re.search("token|bootstrap|join", each.read_text()) for each in files)
+
+
+def test_the_printed_tokens_last_an_hour_and_the_managers_token_two_joins(site):
+    tokens = json.loads(shell(site.machines["a"], "cais token list --json").stdout)["tokens"]
+    assert all(round(each["expiresAt"] - each["createdAt"]) == 3600 for each in tokens if each["status"] != "REVOKED")
+    assert sorted((each["role"], each["status"]) for each in tokens if each["status"] != "ACTIVE") == [
+        ("manager", "REVOKED"), ("manager", "USED"), ("worker", "REVOKED")]
+    assert "has reached its limit of joins" in refusal(site.machines["d"], site.first_join)
 
 
 def test_a_new_worker_allows_nothing_of_its_machine(site):
@@ -96,10 +105,10 @@ def test_a_manager_raises_its_limit_of_open_files(site):
 
 def test_the_same_again_changes_nothing(site):
     b = site.machines["b"]
-    before = traces(b), shell(b, "cat /etc/cais/*; cais token list").stdout
+    before = traces(b), shell(b, "cat /etc/cais/*").stdout
     for command in ("cais setup manager", f"cais setup manager --join 192.168.1.11 --token {token(site, 'manager')}", "cais setup worker"):
         assert "is set up already" in shell(b, command).stdout
-    assert (traces(b), shell(b, "cat /etc/cais/*; cais token list").stdout) == before
+    assert (traces(b), shell(b, "cat /etc/cais/*").stdout) == before
 
 
 def test_edits_stay_and_a_bad_setting_is_reverted(site):

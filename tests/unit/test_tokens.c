@@ -19,6 +19,8 @@ static struct bytes secret_of(uint32_t id)
     return (struct bytes){secret, sizeof secret};
 }
 
+static uint32_t max_joins; /* Of the tokens that are created. */
+
 static void create_token(uint32_t id, State__TokenRole role, uint64_t ttl_ms, bool revoke_older)
 {
     Command__CreateToken body = COMMAND__CREATE_TOKEN__INIT;
@@ -30,6 +32,7 @@ static void create_token(uint32_t id, State__TokenRole role, uint64_t ttl_ms, bo
     body.secret_digest = (ProtobufCBinaryData){sizeof digest, digest};
     body.ttl_ms = ttl_ms;
     body.revoke_older = revoke_older;
+    body.max_joins = max_joins;
     APPLY(CREATE_TOKEN, create_token, &body);
 }
 
@@ -52,7 +55,7 @@ static void expire_tokens(uint64_t before_ms, uint32_t limit)
 
 static int check(uint32_t id)
 {
-    return tokens_check(w.txn, id, secret_of(id), ROLE, w.now_ms);
+    return tokens_check(w.txn, id, secret_of(id), ROLE, "", w.now_ms);
 }
 
 static unsigned count(void)
@@ -79,10 +82,12 @@ TEST(another_secret_id_or_role_lets_nobody_in)
 {
     create_token(5, ROLE, HOUR_MS, false);
     ck_assert_int_eq(check(6), TOKENS_UNKNOWN);
-    ck_assert_int_eq(tokens_check(w.txn, 5, secret_of(6), ROLE, w.now_ms), TOKENS_UNKNOWN);
-    ck_assert_int_eq(tokens_check(w.txn, 5, (struct bytes){"", 0}, ROLE, w.now_ms), TOKENS_UNKNOWN);
-    ck_assert_int_eq(tokens_check(w.txn, 5, secret_of(5), STATE__TOKEN_ROLE__TOKEN_NONE, w.now_ms),
+    ck_assert_int_eq(tokens_check(w.txn, 5, secret_of(6), ROLE, "", w.now_ms), TOKENS_UNKNOWN);
+    ck_assert_int_eq(tokens_check(w.txn, 5, (struct bytes){"", 0}, ROLE, "", w.now_ms),
                      TOKENS_UNKNOWN);
+    ck_assert_int_eq(
+        tokens_check(w.txn, 5, secret_of(5), STATE__TOKEN_ROLE__TOKEN_NONE, "", w.now_ms),
+        TOKENS_UNKNOWN);
     ck_assert_str_eq(tokens_reason(TOKENS_UNKNOWN), "this token is not valid");
 }
 
@@ -95,7 +100,7 @@ TEST(a_revoked_token_lets_nobody_in)
     ck_assert_int_eq(check(5), TOKENS_REVOKED);
     ck_assert_int_eq(check(6), 0);
     /* A caller without the secret cannot learn that the token ever existed. */
-    ck_assert_int_eq(tokens_check(w.txn, 5, secret_of(6), ROLE, w.now_ms), TOKENS_UNKNOWN);
+    ck_assert_int_eq(tokens_check(w.txn, 5, secret_of(6), ROLE, "", w.now_ms), TOKENS_UNKNOWN);
     revoke_token(7);
     ck_assert_refused(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND, "There is no token 00000007.");
 }
@@ -169,6 +174,52 @@ TEST(there_are_only_so_many)
     ck_assert_msg(w.result->problem != NULL, "one more than are kept");
     ck_assert_int_eq(w.result->problem->code, COMMAND__ERROR_CODE__ERROR_LIMIT_EXCEEDED);
     ck_assert_uint_eq(count(), LIMIT_JOIN_TOKENS);
+}
+
+TEST(expired_tokens_with_a_limit_make_space_for_new_ones)
+{
+    max_joins = 1;
+    for (uint32_t id = 1; id <= LIMIT_JOIN_TOKENS; id++)
+        create_token(id, ROLE, HOUR_MS, false);
+    create_token(UINT32_MAX, ROLE, HOUR_MS, false);
+    ck_assert_ptr_nonnull(w.result->problem);
+    w.now_ms += HOUR_MS;
+    create_token(UINT32_MAX, ROLE, HOUR_MS, false);
+    ck_assert_done();
+    ck_assert_uint_eq(count(), LIMIT_JOIN_TOKENS);
+}
+
+/* Return whether the join was counted. */
+static bool use_token(uint32_t id, char *key)
+{
+    Command__UseToken body = COMMAND__USE_TOKEN__INIT;
+
+    body.id = id;
+    body.key = key;
+    APPLY(USE_TOKEN, use_token, &body);
+    return !w.result->problem;
+}
+
+static int check_key(const char *key)
+{
+    return tokens_check(w.txn, 5, secret_of(5), ROLE, key, w.now_ms);
+}
+
+TEST(a_token_with_a_limit_admits_only_the_nodes_that_it_has_counted)
+{
+    max_joins = 2;
+    create_token(5, ROLE, HOUR_MS, false);
+    ck_assert_int_eq(check_key("a"), TOKENS_UNCOUNTED);
+    ck_assert(use_token(5, "a"));
+    ck_assert(use_token(5, "a"));
+    ck_assert_int_eq(check_key("b"), TOKENS_UNCOUNTED);
+    ck_assert(use_token(5, "b"));
+    ck_assert(!use_token(5, "c"));
+    ck_assert(!use_token(6, "c"));
+    ck_assert_int_eq(check_key("a"), 0);
+    ck_assert_int_eq(check_key("c"), TOKENS_USED);
+    revoke_token(5);
+    ck_assert(!use_token(5, "a"));
 }
 
 TEST(a_generated_token_parses_and_matches_its_digest)

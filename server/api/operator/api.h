@@ -48,6 +48,7 @@ int access_key_secret(random_source *random_fill, char out[ACCESS_KEY_SECRET_CHA
 command_applier apply_expire;
 command_applier apply_create_token;
 command_applier apply_revoke_token;
+command_applier apply_use_token;
 command_applier apply_pass_over;
 command_applier apply_set_zone;
 command_applier apply_report_backup;

@@ -89,6 +89,7 @@ void build_create_token(Command__Command *out, const ProtobufCMessage *message, 
     out->body_case = COMMAND__COMMAND__BODY_CREATE_TOKEN;
     out->create_token = token_body(request->role, request->id, request->secret_digest,
                                    request->has_ttl_seconds, request->ttl_seconds);
+    out->create_token->max_joins = (uint32_t)request->max_joins;
 }
 
 void build_rotate_token(Command__Command *out, const ProtobufCMessage *message, struct rng *rng)

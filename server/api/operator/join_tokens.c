@@ -47,6 +47,8 @@ static const char *status_of(const State__JoinToken *token, uint64_t now_ms)
 {
     if (token->revoked_ms != 0)
         return "REVOKED";
+    if (token->max_joins > 0 && token->n_keys >= token->max_joins)
+        return "USED";
     return now_ms >= token->expires_ms ? "EXPIRED" : "ACTIVE";
 }
 

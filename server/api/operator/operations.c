@@ -143,6 +143,7 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_ADVANCE_QUEUES, apply_timers},
     {COMMAND__COMMAND__BODY_CREATE_TOKEN, apply_create_token},
     {COMMAND__COMMAND__BODY_REVOKE_TOKEN, apply_revoke_token},
+    {COMMAND__COMMAND__BODY_USE_TOKEN, apply_use_token},
     {COMMAND__COMMAND__BODY_PASS_OVER, apply_pass_over},
     {COMMAND__COMMAND__BODY_SET_ZONE, apply_set_zone},
     {COMMAND__COMMAND__BODY_PUT_PRICES, apply_put_prices},

@@ -32,8 +32,27 @@ static int check(const State__JoinToken *token, struct bytes secret, State__Toke
     return now_ms >= token->expires_ms ? TOKENS_EXPIRED : 0;
 }
 
+int tokens_check_joins(const State__JoinToken *token, const char *key)
+{
+    if (token->max_joins == 0)
+        return 0;
+    for (size_t i = 0; i < token->n_keys; i++)
+        if (strcmp(token->keys[i], key) == 0)
+            return 0;
+    return token->n_keys < token->max_joins ? TOKENS_UNCOUNTED : TOKENS_USED;
+}
+
+void tokens_set_use(Command__Command *command, uint32_t id, const char *key)
+{
+    command->body_case = COMMAND__COMMAND__BODY_USE_TOKEN;
+    command->use_token = mem_new(Command__UseToken);
+    command__use_token__init(command->use_token);
+    command->use_token->id = id;
+    command->use_token->key = mem_string(key);
+}
+
 int tokens_check(struct txn *txn, uint32_t id, struct bytes secret, State__TokenRole role,
-                 uint64_t now_ms)
+                 const char *key, uint64_t now_ms)
 {
     State__JoinToken *token;
     int r = table_get(txn, &join_token_table, join_token_key(id), &token);
@@ -41,6 +60,8 @@ int tokens_check(struct txn *txn, uint32_t id, struct bytes secret, State__Token
     if (r != 0)
         return r > 0 ? TOKENS_UNKNOWN : err_up(r);
     r = check(token, secret, role, now_ms);
+    if (r == 0)
+        r = tokens_check_joins(token, key);
     state__join_token__free_unpacked(token, NULL);
     return r;
 }
@@ -104,6 +125,8 @@ const char *tokens_reason(int outcome)
         return "this token was revoked";
     case TOKENS_EXPIRED:
         return "this token has expired";
+    case TOKENS_USED:
+        return "this token has reached its limit of joins";
     default:
         return "this token is not valid";
     }

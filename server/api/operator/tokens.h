@@ -7,6 +7,7 @@
 
 #include <stdint.h>
 
+#include "proto/command.pb-c.h"
 #include "proto/state.pb-c.h"
 #include "server/base/bytes.h"
 #include "server/base/random.h"
@@ -15,6 +16,7 @@
 enum {
     TOKEN_SECRET_BYTES = 16,
     TOKEN_DIGEST_BYTES = 32,
+    TOKEN_JOINS_MAX = 100, /* The highest limit that a token can have. */
     TOKEN_SECRET_TEXT = 2 * TOKEN_SECRET_BYTES + 1,
     TOKEN_DIGEST_TEXT = 2 * TOKEN_DIGEST_BYTES + 1,
 };
@@ -23,12 +25,20 @@ enum tokens_outcome {
     TOKENS_UNKNOWN = 1, /* Wrong id, secret or role. The bearer is not told which. */
     TOKENS_REVOKED = 2,
     TOKENS_EXPIRED = 3,
+    TOKENS_USED = 4,      /* Other nodes have made all its joins. */
+    TOKENS_UNCOUNTED = 5, /* It admits the bearer once tokens_set_use()'s command is applied. */
 };
 
-/* Return 0 if the token with this id and secret admits its bearer as `role`. Only a bearer with the
- * right secret learns that the token was revoked or has expired. `now_ms` is since the epoch. */
+/* Return 0 if the token with this id and secret admits its bearer, the node with `key`, as `role`.
+ * Only a bearer with the right secret learns why it does not. `now_ms` is since the epoch. */
 int tokens_check(struct txn *txn, uint32_t id, struct bytes secret, State__TokenRole role,
-                 uint64_t now_ms);
+                 const char *key, uint64_t now_ms);
+
+/* Return 0, TOKENS_USED or TOKENS_UNCOUNTED for the node with this key. */
+int tokens_check_joins(const State__JoinToken *token, const char *key);
+
+/* Fill a new command so that it counts this node's join. Copies `key`. */
+void tokens_set_use(Command__Command *command, uint32_t id, const char *key);
 
 /* Return a static message for the bearer that describes the outcome. */
 const char *tokens_reason(int outcome);

@@ -6,6 +6,7 @@
 #include "proto/operator.pb-c.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/api/operator/api.h"
+#include "server/api/operator/tokens.h"
 #include "server/model/arn/arn.h"
 
 enum { ID_CHARS = 8, DIGEST_CHARS = 64 };
@@ -62,6 +63,7 @@ const struct field_rule operator_rules[] = {
      .error = "Token role must be manager or worker."},
     {"ttl_seconds", NEW_TOKEN, .min = 1, .max = LIMIT_JOIN_TOKEN_TTL_MS / 1000,
      .error = "A token's lifetime must be from 1 second to 366 days."},
+    {"max_joins", .only = "CreateToken", .min = 1, .max = TOKEN_JOINS_MAX},
     {"id", NEW_TOKEN, HEX(ID_CHARS), NO_TOKEN},
     {"secret_digest", NEW_TOKEN, HEX(DIGEST_CHARS), NO_TOKEN},
     {"id", .only = "RevokeToken", HEX(ID_CHARS),

@@ -12,6 +12,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/consensus/core/core_level.h"
+#include "server/consensus/core/proposals.h"
 #include "server/consensus/members/membership.h"
 #include "server/consensus/members/peers.h"
 #include "server/manager/certificates/manager_certificates.h"
@@ -27,6 +28,7 @@ struct joiner {
     uint64_t guest;
     Peer__PeerFrame *request;
     Peer__PeerFrame *response; /* NULL until decided. */
+    bool is_counting;          /* The use of its token was proposed. */
 };
 
 void membership_init(struct membership *membership, struct core *core,
@@ -194,20 +196,44 @@ static int add(struct membership *membership, struct joiner *joiner, struct memb
     return r < 0 ? err_up(r) : 0; /* If Raft is busy, retry in a later turn. */
 }
 
-static int check_token(struct membership *membership, const char *text, const char **out_problem)
+/* Return an outcome of tokens_check(). Sets *out_problem for a refusal, and otherwise to NULL. */
+static int check_token(struct membership *membership, const char *text, const char *key,
+                       struct token *out, const char **out_problem)
 {
-    struct token token;
     int r;
 
     *out_problem = "this is not a manager's token";
-    if (token_parse(text, &token) != 0 || token.role != TOKEN_MANAGER)
+    if (token_parse(text, out) != 0 || out->role != TOKEN_MANAGER)
+        return TOKENS_UNKNOWN;
+    r = tokens_check(membership->turn->txn, out->id,
+                     (struct bytes){out->secret, sizeof out->secret},
+                     STATE__TOKEN_ROLE__TOKEN_MANAGER, key, membership->turn->wall_ms);
+    *out_problem = r > 0 && r != TOKENS_UNCOUNTED ? tokens_reason(r) : NULL;
+    return r < 0 ? err_up(r) : r;
+}
+
+/* A later turn finds the result in the tables. */
+static void ignore_result(void *context, struct proposal *proposal,
+                          const Command__CommandResult *result)
+{
+    (void)context, (void)proposal, (void)result;
+}
+
+/* A manager that cannot be added does not use up one of the token's joins. */
+static int count_join(struct membership *membership, struct joiner *joiner,
+                      const struct member *wanted, uint32_t token_id)
+{
+    char *problem = find_conflict(membership, wanted);
+    Command__Command *command;
+
+    if (problem)
+        return refuse(membership, joiner, problem);
+    if (joiner->is_counting)
         return 0;
-    r = tokens_check(membership->turn->txn, token.id,
-                     (struct bytes){token.secret, sizeof token.secret},
-                     STATE__TOKEN_ROLE__TOKEN_MANAGER, membership->turn->wall_ms);
-    if (r < 0)
-        return err_up(r);
-    *out_problem = r > 0 ? tokens_reason(r) : NULL;
+    joiner->is_counting = true;
+    command = command_new(membership->core);
+    tokens_set_use(command, token_id, wanted->key);
+    propose(membership->core, command, ignore_result, NULL);
     return 0;
 }
 
@@ -217,6 +243,7 @@ static int decide(struct membership *membership, struct joiner *joiner)
     struct member wanted = {.role = MEMBER_STANDBY};
     const struct member *members, *known;
     const char *problem;
+    struct token token;
     char *level_error;
     uint64_t index;
     size_t count;
@@ -231,13 +258,15 @@ static int decide(struct membership *membership, struct joiner *joiner)
         return refuse(membership, joiner, mem_string("its record cannot be read"));
     if (!csr_matches_key(join, &wanted))
         return refuse(membership, joiner, mem_string("it does not prove that it owns its key"));
-    r = check_token(membership, join->token, &problem);
+    r = check_token(membership, join->token, wanted.key, &token, &problem);
     if (r < 0)
         return err_up(r);
     if (problem)
         return refuse(membership, joiner, mem_string(problem));
     members = raft_node_members(membership->turn->raft, &count, &index);
     known = find_key(members, count, wanted.key);
+    if (!known && r == TOKENS_UNCOUNTED)
+        return err_up(count_join(membership, joiner, &wanted, token.id));
     if (!known)
         return err_up(add(membership, joiner, &wanted));
     if (index <= raft_node_commit_index(membership->turn->raft))
