@@ -200,11 +200,12 @@ static int check_line(const struct arguments *arguments, const struct flag *flag
                       const char *source)
 {
     const bool is_path = text_equals(flag->value, "FILE") || text_equals(flag->value, "DIR");
-    const int earlier = is_list(flag) ? find_setting(arguments, flag->name) : 0;
 
-    if (earlier > 0)
-        return refuse(source, "%s is already set in %s: write one line, with commas between items",
-                      flag->name, arguments->sources[earlier - 1]);
+    for (int i = 0; is_list(flag) && i < arguments->source_count; i++)
+        if (sets(arguments->items[i + 1], flag->name))
+            return refuse(source,
+                          "%s is already set in %s: write one line, with commas between items",
+                          flag->name, arguments->sources[i]);
     if (is_path && (*value == '~' || *value == '$'))
         return refuse(source, "%s: ~ and variables are not expanded: write the whole path",
                       flag->name);
