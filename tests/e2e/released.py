@@ -78,7 +78,7 @@ class State(managers.Managers):
         self.more = ["--worker-lost-ms", 3600000]  # Its workers are gone, but their tasks must stay.
         self.ahead_s = told["recorded"] - int(time.time())
         self.requests = source / "expected.json.xz"
-        self.differences = [self.release / "differences.txt"]
+        self.differences = [self.release / "differences.txt", TOOLS / "ended-jobs.txt"]
         if told.get("encrypted"):
             self.disk_key = ["--disk-key", self.private_key(self.release)]
 
@@ -115,7 +115,7 @@ class State(managers.Managers):
         self.leader()
 
     def open_backup(self, *more, name="k1.backup"):
-        for words in (("backup", "verify", self.source / name), ("restore", self.source / name, self.path / "m1")):
+        for words in (("backup", "verify", self.source / name), ("restore", self.source / name, self.path / "m1", "--resume-copies")):
             done = harness.Lab.run_cais(*words, *self.disk_key)
             assert done.returncode == 0, done.stderr
         self.differences.append(TOOLS / "not-in-backups.txt")
