@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/directory_lock.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/balancer.h"
