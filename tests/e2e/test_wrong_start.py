@@ -28,7 +28,7 @@ def test_a_directory_has_one_master(cluster):
     assert done.returncode != 0 and "holds no state: use --bootstrap" in done.stderr
     assert not new.exists() or not list(new.iterdir())
 
-    done = harness.Lab.run_cais("worker", "--dir", m1, "--name", "w1", "--zone", "a", "--address", cluster.host("w2"),
+    done = harness.Lab.run_cais("worker", "--runtime", "hollow", "--dir", m1, "--name", "w1", "--zone", "a", "--address", cluster.host("w2"),
                                 "--managers", cluster.api("m1"))
     assert done.returncode != 0 and "is a manager's directory: give this worker a different --dir" in done.stderr
     done = harness.Lab.run_cais("images", "list", "--dir", m1)
