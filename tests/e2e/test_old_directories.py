@@ -128,3 +128,21 @@ def test_a_task_of_the_first_release_is_filtered(tmp_path):
         ec2.revoke_security_group_ingress(GroupId=group["GroupId"], IpPermissions=group["IpPermissions"])
         wait_until("its packets are dropped", lambda: site.fetch(client, address_of(server)) is None)
         assert {task["taskArn"] for task in site.running(2)} == {server["taskArn"], client["taskArn"]}
+
+
+def test_a_worker_keeps_only_the_access_to_its_machine_that_its_tasks_use(tmp_path):
+    with machines.Machines(tmp_path) as site:
+        site.machine("a")
+        a = start_old(site, "0.4.0")
+        image = container_images.make_image(tmp_path / "image")
+        for name in ("used", "unused"):
+            site.client().register_task_definition(
+                family=name, networkMode="none", volumes=[{"name": "v", "host": {"sourcePath": f"{tmp_path}/{name}"}}],
+                containerDefinitions=[{**SLEEPER, "image": image, "mountPoints": [{"sourceVolume": "v", "containerPath": "/v"}]}])
+        site.start_tasks("a", taskDefinition="used")
+
+        site.upgrade_at_once()
+        assert (a.agent.directory / "upgrade.conf").read_text() == f"allow-host-paths = {tmp_path}/used\n"
+        site.start_tasks("a", taskDefinition="used")
+        site.running(2, family="used")
+        assert [failure["reason"] for failure in site.client().run_task(taskDefinition="unused")["failures"]] == ["ATTRIBUTE"]
