@@ -55,7 +55,7 @@ def test_a_project_is_started_inspected_and_removed(terminal, write):
     assert "store-other" not in terminal.cais("services", succeeds=True)
 
     write({"web": web})
-    terminal.cais("compose up", succeeds=True)
+    terminal.cais("compose up --notes", succeeds=True)
     wait_until("it prints the output", lambda: "ready" in terminal.follow("shows output; `cais compose logs"))
     assert "manager" in terminal.follow("another zone; `cais doctor", succeeds=None)
 
