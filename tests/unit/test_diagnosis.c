@@ -189,9 +189,9 @@ static const struct {
      OF_ALL("?") "certificates=? backups=? access=? https=? audit=? monitoring=? other=? "
                  "encryption=? faults=? "},
     {"an older worker", MANAGER, "{'subject':'worker a','startedMs':1}", STATE, LISTED,
-     OF_ALL("?") "other=? encryption=? faults=? "},
+     OF_ALL("?") "access=? other=? encryption=? faults=? "},
     {"one of two namesakes responds", MANAGER, WORKER, STATE, LISTED "," LISTED,
-     OF_ALL("?") "other=? encryption=? faults=? "},
+     OF_ALL("?") "access=? other=? encryption=? faults=? "},
     {"an older leader", MANAGER, WORKER, "{'subject':'cluster'}", LISTED,
      OF_ALL("?") "address=? certificates=? backups=? data=? access=? other=? "},
     {"no leader", MANAGER, "{}", STATE, NULL,
