@@ -69,14 +69,14 @@ def in_a_cluster(test):
     on_a_machine_of_its_own(run_test)
 
 
-def test_plain_processes_are_unprivileged_unless_an_upgrade_finds_one():
+def test_plain_processes_are_unprivileged_unless_the_worker_was_upgraded():
     def check(cluster):
         as_nobody = 'test "$(id -u) $(id -G)" = "65534 65534"; touch file'
         cluster.restart("--runtime", "process", "--process-user", "root")
         assert "plain processes as root" in cluster.findings("--production")
-        cluster.await_status(cluster.start_task("exec sleep 600"), "RUNNING")
 
-        cluster.upgrade()
+        cluster.upgrade()  # It has no task, but those of other workers may move to it.
+        cluster.await_status(cluster.start_task("exec sleep 600"), "RUNNING")
         assert (cluster.path / "w9/upgrade.conf").read_text() == "runtime = process\nprocess-user = root\n"
         assert cluster.run("test $(id -u) = 0") == 0
         assert "kept the setting process-user = root" in cluster.findings()

@@ -18,7 +18,6 @@ enum { KEPT_ITEMS_MAX = 6 }; /* For each kind. Each item needs one of the worker
 
 struct host_use {
     const char *dir;
-    bool has_processes;
     struct host_items items;
 };
 
@@ -40,7 +39,6 @@ static void add_use_of_task(void *context, const char *task_id)
         if (spec->containers[i]->definition)
             containers[whole.n_container_definitions++] = spec->containers[i]->definition;
     host_access_requests(&whole, &use->items);
-    use->has_processes |= !*spec->runtime;
     supervise__spec__free_unpacked(spec, NULL);
 }
 
@@ -80,9 +78,10 @@ static char *value_in_use(const char *dir, const char *setting)
 
     if (strcmp(setting, "runtime") == 0)
         return mem_string("process");
+    /* Placement ignores the user, so another worker's service may move here and need root. */
+    if (strcmp(setting, "process-user") == 0)
+        return mem_string("root");
     (void)task_dir_each(dir, add_use_of_task, &use); /* The worker then fails to open. */
-    if (strcmp(setting, "process-user") == 0 && use.has_processes)
-        value = mem_string("root");
     for (enum host_kind kind = 0; kind < HOST_KINDS && use.items.count > 0; kind++)
         if (strcmp(setting, host_access_setting(kind)) == 0)
             value = list_of_kind(&use.items, kind);
