@@ -34,6 +34,17 @@ def processes_with(text):
     return subprocess.run(["pgrep", "-f", text], stdout=subprocess.PIPE, text=True).stdout.split()
 
 
+def test_a_copy_that_started_empty_does_not_allow_removing_the_one_with_the_data(cluster):
+    cluster.add_service("app", volumes="prefer")
+    task, _ = cluster.wait_running("app")
+    cluster.start_workers("w12")
+    cluster.run_cais("m1", "workers", "drain", "w11")
+    cluster.wait_running("app", other_than=task)
+    cluster.wait_copies("app", w11="present", w12="present")
+    refused = remove(cluster, "w11")
+    assert refused.returncode == 1 and "w11 has its own version of the volume app" in refused.stderr
+
+
 @pytest.mark.parametrize("is_away", [False, True])
 def test_a_removed_worker_stops_its_tasks_and_keeps_only_its_volumes(cluster, is_away):
     home = cluster.path / "w11"

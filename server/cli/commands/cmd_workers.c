@@ -260,8 +260,7 @@ static int activate_main(int argc, char **argv)
 static int remove_main(int argc, char **argv)
 {
     bool abandons_volumes = false;
-    const struct flag flag = {"abandon-volumes", NULL,
-                              "Proceed even if it has the only copy of a volume",
+    const struct flag flag = {"abandon-volumes", NULL, "Proceed even if it has a copy of a volume",
                               FLAG_AT(&abandons_volumes)};
     struct operate operate = {.own = &flag, .own_count = 1};
     json_t *response = NULL;

@@ -226,7 +226,7 @@ int machines_replace_main(int argc, char **argv)
          FLAG_AT(&replacement.manager_name), .letter = 'm'},
         {"gone", NULL, "Also remove a worker that counts as connected but does not respond",
          FLAG_AT(&replacement.is_gone)},
-        {"abandon-volumes", NULL, "Proceed even if it has the only copy of a volume",
+        {"abandon-volumes", NULL, "Proceed even if it has a copy of a volume",
          FLAG_AT(&replacement.abandons_volumes)},
     };
     json_auto_t *managers = NULL;

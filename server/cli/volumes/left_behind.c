@@ -88,33 +88,17 @@ bool left_behind_move(const char *program, const struct operate *operate, const 
     return true;
 }
 
-/* Return the worker's copy of the volume, or NULL if it has none or the cluster has another. */
-static const json_t *last_copy(const json_t *volume, const char *worker)
-{
-    long long others = reply_number(volume, "usableCount");
-    const json_t *copy, *own = NULL;
-    size_t i;
-
-    json_array_foreach(json_object_get(volume, "copies"), i, copy)
-    {
-        if (!copy_may_be_used(copy))
-            continue;
-        if (reply_has_text(copy, "workerId", worker) || reply_has_text(copy, "worker", worker))
-            own = copy;
-        others -= copy == own || reply_has_text(copy, "workerState", "removed");
-    }
-    return others == 0 ? own : NULL;
-}
-
-static void warn_of_last_copy(const char *program, const json_t *volume, const json_t *copy)
+/* Copies are not kept in sync, so another worker's copy does not have this one's data. */
+static void warn_of_copy(const char *program, const json_t *volume, const json_t *copy)
 {
     const char *name = reply_text(volume, "name");
     scope(text_free) char *argument = volume_argument(name, reply_text(volume, "cluster"));
 
     cli_failed(program,
-               "warning: %s has the only copy of the volume %s, %s. Keep its disk, and see "
+               "warning: %s has %s of the volume %s, %s. Keep its disk, and see "
                "`cais volumes show %s`",
-               copy_worker(copy), name,
+               copy_worker(copy),
+               reply_number(volume, "usableCount") == 1 ? "the only copy" : "its own version", name,
                reply_text(volume, "backupSnapshot") ? "which has a backup" : "which has no backup",
                argument);
 }
@@ -129,10 +113,11 @@ bool left_behind_allows_removal(const char *program, const struct operate *opera
 
     json_array_foreach(volumes, i, volume)
     {
-        const json_t *copy = last_copy(volume, worker);
+        const json_t *copy = copy_in(volume, (struct copy_place){"workerId", worker})
+                                 ?: copy_in(volume, (struct copy_place){"worker", worker});
 
         if (copy) {
-            warn_of_last_copy(program, volume, copy);
+            warn_of_copy(program, volume, copy);
             is_safe = false;
         }
     }

@@ -26,7 +26,7 @@ bool left_behind_move(const char *program, const struct operate *operate, const 
                       struct copy_place place, json_t *results);
 
 /* Return whether a worker, given by name or id, may be removed. Warn on standard error of each
- * volume whose last copy it has. Unless those are to be abandoned, print an error and return false
+ * volume of which it has a copy. Unless those are to be abandoned, print an error and return false
  * if there is one, or if the volumes cannot be listed. */
 bool left_behind_allows_removal(const char *program, const struct operate *operate,
                                 const char *worker, bool abandons_volumes);
