@@ -87,6 +87,8 @@ def test_reads_of_secret_values_are_recorded_without_the_values(lab):
     records, _ = audit(lab, "--user", "reader")
     assert {each["eventName"] for each in records} == {
         "GetSecretValue", "GetParameter", "GetParameters", "GetParametersByPath", "GetParameterHistory", "GetAuthorizationToken"}
+    for name, event in (("binary", "GetSecretValue"), ("/read/db", "GetParameter")):
+        assert event in [each["eventName"] for each in audit(lab, "--resource", name)[0]]
     assert not any(value in json.dumps(records) for value in (SECRET, base64.b64encode(SECRET.encode()).decode(), login))
 
 

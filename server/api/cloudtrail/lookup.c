@@ -213,7 +213,15 @@ static bool is_delimiter(char c)
     return c == ':' || c == '/' || c == '\0';
 }
 
-/* A resource matches by its full ARN, or by whole components of the part after the account. */
+/* Return whether a name can end here. A secret's ARN has a random suffix after its name. */
+static bool ends_name(const char *arn, const char *rest)
+{
+    return is_delimiter(*rest) ||
+           (*rest == '-' && strlen(rest) == strlen("-XXXXXX") && strstr(arn, ":secretsmanager:"));
+}
+
+/* A resource matches by its full ARN, or by whole components of the part after the account. A
+ * parameter's name may start with the slash before such a component. */
 static bool names_resource(const char *arn, const char *value)
 {
     const char *at = arn;
@@ -224,7 +232,7 @@ static bool names_resource(const char *arn, const char *value)
     for (int i = 0; at && i < ARN_COLONS; i++)
         at = strchr(at, ':') ? strchr(at, ':') + 1 : NULL;
     for (; at && (at = strstr(at, value)); at++)
-        if (is_delimiter(at[-1]) && is_delimiter(at[len]))
+        if ((is_delimiter(at[-1]) || *at == '/') && ends_name(arn, at + len))
             return true;
     return false;
 }
