@@ -6,7 +6,7 @@
 
 #define GIB ((uint64_t)1 << 30)
 
-enum { BLOCK = 4096, INODES = 1000000 };
+enum { BLOCK = 4096, INODES = 1000000, NOW = 1000 };
 
 static const struct {
     const char *why;
@@ -15,16 +15,35 @@ static const struct {
     uint64_t limit_bytes;
     enum eviction_cause cause;
 } decisions[] = {
-    {"a disk with space", 100 * GIB, 2 * GIB, INODES, {90 * GIB, 1}, 0, EVICTION_NONE},
-    {"at its limit", 100 * GIB, 50 * GIB, INODES, {21 * GIB, 1}, 21 * GIB, EVICTION_NONE},
-    {"over its limit", 100 * GIB, 50 * GIB, INODES, {22 * GIB, 1}, 21 * GIB, EVICTION_OVER_LIMIT},
-    {"others have filled the disk", 100 * GIB, 0, INODES, {9 * GIB, 1}, 0, EVICTION_NONE},
-    {"over a tenth of it", 100 * GIB, 0, INODES, {11 * GIB, 1}, 0, EVICTION_DISK_FULL},
-    {"a limit reserves nothing", 100 * GIB, 0, INODES, {50 * GIB, 1}, 99 * GIB, EVICTION_DISK_FULL},
-    {"over 20 GiB of a large disk", 4000 * GIB, 0, INODES, {21 * GIB, 1}, 0, EVICTION_DISK_FULL},
-    {"a small disk with space", 3 * GIB, GIB / 2, INODES, {2 * GIB, 1}, 0, EVICTION_NONE},
-    {"many empty files", 100 * GIB, 50 * GIB, 0, {0, INODES / 2}, 0, EVICTION_DISK_FULL},
-    {"others have the inodes", 100 * GIB, 50 * GIB, 0, {40 * GIB, 10}, 0, EVICTION_NONE},
+    {"a disk with space", 100 * GIB, 2 * GIB, INODES, {90 * GIB, 1, NOW}, 0, EVICTION_NONE},
+    {"at its limit", 100 * GIB, 50 * GIB, INODES, {21 * GIB, 1, NOW}, 21 * GIB, EVICTION_NONE},
+    {"over its limit",
+     100 * GIB,
+     50 * GIB,
+     INODES,
+     {22 * GIB, 1, NOW},
+     21 * GIB,
+     EVICTION_OVER_LIMIT},
+    {"others have filled the disk", 100 * GIB, 0, INODES, {9 * GIB, 1, NOW}, 0, EVICTION_NONE},
+    {"over a tenth of it", 100 * GIB, 0, INODES, {11 * GIB, 1, NOW}, 0, EVICTION_DISK_FULL},
+    {"it is idle", 100 * GIB, 0, INODES, {50 * GIB, 1, NOW - 1}, 0, EVICTION_NONE},
+    {"a limit reserves nothing",
+     100 * GIB,
+     0,
+     INODES,
+     {50 * GIB, 1, NOW},
+     99 * GIB,
+     EVICTION_DISK_FULL},
+    {"over 20 GiB of a large disk",
+     4000 * GIB,
+     0,
+     INODES,
+     {21 * GIB, 1, NOW},
+     0,
+     EVICTION_DISK_FULL},
+    {"a small disk with space", 3 * GIB, GIB / 2, INODES, {2 * GIB, 1, NOW}, 0, EVICTION_NONE},
+    {"many empty files", 100 * GIB, 50 * GIB, 0, {0, INODES / 2, NOW}, 0, EVICTION_DISK_FULL},
+    {"others have the inodes", 100 * GIB, 50 * GIB, 0, {40 * GIB, 10, NOW}, 0, EVICTION_NONE},
 };
 
 TEST(a_task_is_evicted_only_for_its_own_files, .rows = ROWS(decisions))
@@ -35,7 +54,7 @@ TEST(a_task_is_evicted_only_for_its_own_files, .rows = ROWS(decisions))
                                  .f_files = INODES,
                                  .f_favail = decisions[_i].free_inodes};
 
-    ck_assert_msg(eviction_decide(&disk, decisions[_i].task, decisions[_i].limit_bytes) ==
+    ck_assert_msg(eviction_decide(&disk, decisions[_i].task, decisions[_i].limit_bytes, NOW) ==
                       decisions[_i].cause,
                   "%s", decisions[_i].why);
 }
@@ -45,5 +64,6 @@ TEST(a_disk_that_counts_no_inodes_does_not_lack_them)
 {
     const struct statvfs disk = {.f_frsize = BLOCK, .f_blocks = GIB, .f_bavail = GIB};
 
-    ck_assert_int_eq(eviction_decide(&disk, (struct tree_size){1, INODES}, 0), EVICTION_NONE);
+    ck_assert_int_eq(eviction_decide(&disk, (struct tree_size){1, INODES, NOW}, 0, NOW),
+                     EVICTION_NONE);
 }

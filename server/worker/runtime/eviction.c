@@ -33,12 +33,14 @@ static bool lacks_inodes(const struct statvfs *disk)
 }
 
 enum eviction_cause eviction_decide(const struct statvfs *disk, struct tree_size size,
-                                    uint64_t limit_bytes)
+                                    uint64_t limit_bytes, int64_t since_s)
 {
     uint64_t share = MIN(disk->f_blocks * disk->f_frsize / SHARE_DIVISOR, FARGATE_GIB * GIB);
 
     if (limit_bytes && size.bytes > limit_bytes)
         return EVICTION_OVER_LIMIT;
+    if (size.changed_s < since_s)
+        return EVICTION_NONE;
     if ((lacks_bytes(disk) && size.bytes > share) ||
         (lacks_inodes(disk) && size.files > disk->f_files / SHARE_DIVISOR))
         return EVICTION_DISK_FULL;
@@ -75,6 +77,7 @@ struct evictor {
     struct statvfs disk;
     struct victim largest;
     uint64_t took_ms;
+    int64_t previous_s; /* When the previous pass began, by the clock of files' times. */
 };
 
 static uint64_t limit_of(const struct evictor *evictor, const char *path)
@@ -120,7 +123,7 @@ static bool is_larger(const struct statvfs *disk, struct tree_size a, struct tre
     return lacks_bytes(disk) ? a.bytes > b.bytes : a.files > b.files;
 }
 
-/* A task that has stopped still counts as the largest, because its files are about to go. */
+/* If the largest task is over its limit, stopping that one is enough. */
 static void check_task(void *context, const char *task_id)
 {
     struct evictor *evictor = context;
@@ -133,7 +136,7 @@ static void check_task(void *context, const char *task_id)
     if (!limit_bytes && !lacks_bytes(disk) && !lacks_inodes(disk))
         return;
     size = measure(path);
-    cause = eviction_decide(disk, size, limit_bytes);
+    cause = eviction_decide(disk, size, limit_bytes, evictor->previous_s);
     if (cause == EVICTION_OVER_LIMIT)
         evict(evictor->dir, (struct victim){(char *)task_id, size}, cause);
     if (cause != EVICTION_NONE && is_larger(disk, size, evictor->largest.size)) {
@@ -143,10 +146,17 @@ static void check_task(void *context, const char *task_id)
     }
 }
 
+/* Files' times come from a coarser clock, which may be a tick behind. */
+static int64_t file_time_s(void)
+{
+    return (int64_t)(clock_wall_ms() / 1000) - 1;
+}
+
 static void run_pass(uv_work_t *work)
 {
     struct evictor *evictor = work->data;
     uint64_t began_ms = clock_steady_ms();
+    int64_t began_s = file_time_s();
 
     if (statvfs(evictor->dir, &evictor->disk) == 0)
         (void)task_dir_each(evictor->dir, check_task, evictor);
@@ -154,6 +164,7 @@ static void run_pass(uv_work_t *work)
         evict(evictor->dir, evictor->largest, EVICTION_DISK_FULL);
     free(evictor->largest.id);
     evictor->largest = (struct victim){0};
+    evictor->previous_s = began_s;
     evictor->took_ms = clock_steady_ms() - began_ms;
 }
 
@@ -195,6 +206,7 @@ struct evictor *evictor_open(uv_loop_t *loop, const char *dir, bool is_fargate)
 
     evictor->dir = mem_string(dir);
     evictor->is_fargate = is_fargate;
+    evictor->previous_s = file_time_s();
     uv_timer_init(loop, &evictor->timer);
     evictor->timer.data = evictor->work.data = evictor;
     evictor->is_timer_open = true;

@@ -25,9 +25,10 @@ enum eviction_cause {
     EVICTION_DISK_FULL,  /* The disk is nearly full, and the task exceeds its share. */
 };
 
-/* Return whether a task of this size is to be stopped. `limit_bytes` is 0 if it has no limit. */
+/* Return whether a task of this size is to be stopped. `limit_bytes` is 0 if it has no limit.
+ * A task that has not written since `since_s`, the previous check, has not filled the disk. */
 enum eviction_cause eviction_decide(const struct statvfs *disk, struct tree_size size,
-                                    uint64_t limit_bytes);
+                                    uint64_t limit_bytes, int64_t since_s);
 
 /* Return the stoppedReason for a cause, or NULL if `cause` is not one. */
 const char *eviction_reason(int cause);

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -108,10 +109,11 @@ static void add_entry(int parent, const char *name, int depth, struct tree_size 
     struct statx st;
 
     if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC,
-              STATX_TYPE | STATX_NLINK | STATX_BLOCKS, &st) < 0 ||
+              STATX_TYPE | STATX_NLINK | STATX_BLOCKS | STATX_CTIME, &st) < 0 ||
         st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
         return;
     size->files++;
+    size->changed_s = MAX(size->changed_s, st.stx_ctime.tv_sec);
     size->bytes += st.stx_blocks * STAT_BLOCK_BYTES /
                    (S_ISREG(st.stx_mode) && st.stx_nlink > 1 ? st.stx_nlink : 1);
     if (!S_ISDIR(st.stx_mode) || depth == MEASURED_DEPTH_MAX || open_dir(parent, name, &dir) < 0)

@@ -11,8 +11,9 @@
 int tree_remove(const char *path);
 
 struct tree_size {
-    uint64_t bytes; /* On the disk, so without holes. */
-    uint64_t files; /* Of all types. */
+    uint64_t bytes;    /* On the disk, so without holes. */
+    uint64_t files;    /* Of all types. */
+    int64_t changed_s; /* The latest ctime. */
 };
 
 /* Add the size of a file or tree to *size. Symlinks are not followed. Omits mounts, whatever cannot
