@@ -36,6 +36,11 @@ E2E_TARGETS = ["cais", "cais_next", "cais_faulty", "crash_inject", "crash_clock"
 CRASH_TARGETS = ["crash_record", "crash_workload", "crash_images"]
 SHORT_STACKS = {"ASAN_OPTIONS": "malloc_context_size=5"}  # Of allocations, in reports. Storing whole ones is slow.
 WITH_SLOW_TESTS = {"E2E_SLOW": "1"}
+# The slowest of ctest's tests, which the second tier runs. They take nearly half of its time.
+SLOW_UNITS = (r"^(unit\.(requests|access_operations|sim_deletion|sim_year|images|core_workers|core_space|core_return|disk_key|snapshot|filter"
+              r"|balancer_(connections|silence|lines|rules|node)|deletion|purge|network_reach|state_changes|(apply|place|raft_node)_random"
+              r"|task_layout|sns_outbox|worker_store|alarm_parents|api_certificate|image_unpack|access_delegation)"
+              r"|sim\.(replication|transfer_under_load)|filter\.model|policy\.reference)$")
 WAITING_BENCHMARK = "stateful"  # It waits a minute for leases to expire.
 
 
@@ -117,7 +122,7 @@ def gate(run):
     asan = run.build / "asan"
     if not build(run, "asan", ["gate", *CRASH_TARGETS, *GATE_E2E_TARGETS]):
         return
-    ctest(run, "unit tests", "asan", ["-LE", "^lint$"], SHORT_STACKS)
+    ctest(run, "unit tests", "asan", ["-LE", "^lint$", "-E", SLOW_UNITS], SHORT_STACKS)
     run.check("power cuts, sanitized", [ROOT / "tests/crash/run", "--build", asan, "--images", GATE_POWER_CUTS])
     with (run.in_background("simulator, sanitized", [ROOT / "tests/sim/run", "--seeds", GATE_SEEDS, "--jobs", JOBS],
                             env={"CAIS_SIM_BUILD": str(asan)}),
@@ -200,6 +205,7 @@ def second_tier(run):
     later = [file for file in second_tier_files() if file not in early]
     if not (build(run, "asan", ["gate"]) and build(run, "release", [*E2E_TARGETS, *CRASH_TARGETS, "history_check"])):
         return
+    ctest(run, "slow unit tests", "asan", ["-R", SLOW_UNITS], SHORT_STACKS)
     with run.in_background("clang-tidy", [ROOT / "tests/lint/clang-tidy", "--build", run.build / "asan", "--recent", TIDY_COMMITS]):
         with run.in_background("build the previous release", [ROOT / "tests/released/build", run.build / "released"]):
             beside_terraform(run, early, lambda: serial_checks(run, later))
