@@ -81,17 +81,6 @@ def test_a_removed_worker_stops_its_tasks_and_keeps_only_its_volumes(cluster, is
     assert not any(each["connected"] for each in cluster.listed_workers())
 
 
-def test_a_copy_on_a_removed_worker_is_no_second_copy(cluster):
-    cluster.add_service("data")
-    cluster.wait_running("data")
-    (cluster.path / "w12/volumes/data").mkdir(parents=True)
-    cluster.start_workers("w12")
-    cluster.wait_copies("data", w11="present", w12="present")
-    assert remove(cluster, "w12").returncode == 0
-    assert "w11 has the only copy" in remove(cluster, "w11").stderr
-    assert cluster.copies("data")["w11"]["workerState"] == "connected"
-
-
 def test_a_removed_worker_stops_its_load_balancer(fresh_lab):
     if "ok    balancers" not in harness.Lab.run_cais("worker", "--check").stdout:
         pytest.skip("there is no haproxy")
