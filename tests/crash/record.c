@@ -444,8 +444,10 @@ int posix_fallocate(int fd, off_t offset, off_t len)
         return call;                                                                               \
     }
 
+/* FALLOC_FL_KEEP_SIZE alone changes nothing that can be read. */
 int fallocate(int fd, int mode, off_t offset, off_t len)
-    REFUSED(node_of_fd(fd), "fallocate", REAL(fallocate)(fd, mode, offset, len))
+    REFUSED(mode != FALLOC_FL_KEEP_SIZE && node_of_fd(fd), "fallocate",
+            REAL(fallocate)(fd, mode, offset, len))
 
         int truncate(const char *path, off_t size)
             REFUSED(place_of(AT_FDCWD, path, &(struct place){0}), "truncate",

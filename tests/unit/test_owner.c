@@ -1,5 +1,6 @@
 /* Tests whose connections a lab serves. Other users' sockets are tested in test_lab_owner.py. */
 #include <netinet/in.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>

@@ -8,6 +8,7 @@
 
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/worker/network/network.h"
 #include "server/worker/oci/bundle.h"
 #include "server/worker/runtime/task_dir.h"

@@ -113,9 +113,10 @@ static void evict(const char *dir, struct victim victim, enum eviction_cause cau
     pid_t supervisor = task_dir_lock_holder(path);
 
     if (supervisor > 0 &&
-        sigqueue(supervisor, EVICTION_SIGNAL, (union sigval){.sival_int = cause}) == 0)
+        sigqueue(supervisor, EVICTION_SIGNAL, (union sigval){.sival_int = (int)cause}) == 0)
         log_warning("task.evicted task=%s mib=%" PRIu64 " files=%" PRIu64 " reason=\"%s\"",
-                    victim.id, victim.size.bytes >> 20, victim.size.files, eviction_reason(cause));
+                    victim.id, victim.size.bytes >> 20, victim.size.files,
+                    eviction_reason((int)cause));
 }
 
 static bool is_larger(const struct statvfs *disk, struct tree_size a, struct tree_size b)
