@@ -24,7 +24,7 @@ def site(tmp_path_factory):
         b.make_private()
         b.run("sh", "-c", "rm -f /etc/resolv.conf; echo nameserver 192.168.1.1 >/etc/resolv.conf")
         site.managers(a)
-        site.workers(a, b)
+        site.workers(a, b, more=("--allow-host-namespaces", "network"))
         container = {"image": container_images.make_image(site.path / "busybox"), "memory": 64, "linuxParameters": {"initProcessEnabled": True}}
         site.client().register_task_definition(family="own", networkMode="awsvpc", containerDefinitions=[
             {**container, "name": "web", "command": ["sh", "-c", SERVE]}])
