@@ -178,7 +178,9 @@ static void add_node(struct layout *layout, bool manager, unsigned index)
     node->manager = manager;
     node->zone = index % layout->options.zones;
     node->spare = !manager && index >= layout->options.workers;
-    if (node->spare)
+    if (node->spare && index - layout->options.workers + 1 == 3)
+        snprintf(node->name, sizeof node->name, "s03"); /* The object store is in s3. */
+    else if (node->spare)
         snprintf(node->name, sizeof node->name, "s%u", index - layout->options.workers + 1);
     else
         snprintf(node->name, sizeof node->name, "%c%u", manager ? 'm' : 'w', index + 1);

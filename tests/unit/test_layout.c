@@ -166,3 +166,17 @@ TEST(an_endpoint_is_read_or_refused, .rows = ROWS(endpoints))
     ck_assert_str_eq(options.api_host, endpoints[_i].host);
     ck_assert_uint_eq(options.api_port, endpoints[_i].port);
 }
+
+/* A spare worker's directory is emptied when the worker starts. */
+TEST(no_spare_worker_has_the_directory_of_the_object_store)
+{
+    scope(layout_free) struct layout *layout = NULL;
+    struct layout_options options;
+
+    layout_options_default(&options);
+    options.spare_workers = 4;
+    layout = layout_new(&options);
+    ck_assert_str_eq(layout->nodes[layout->node_count - 1].name, "s4");
+    for (size_t i = 0; i < layout->node_count; i++)
+        ck_assert_str_ne(layout->nodes[i].name, "s3");
+}
