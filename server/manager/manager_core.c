@@ -35,7 +35,7 @@ enum {
     ELECTION_MS = 300,               /* The adaptive timeout before anything is measured. */
     JOURNAL_BYTES = 4 << 20,
     RESERVE_BYTES = 8 << 20,
-    HEADROOM_BYTES = 256 << 20,
+    HEADROOM_BYTES = 64 << 20,
 };
 
 /* ---- callbacks of the loop and the core */

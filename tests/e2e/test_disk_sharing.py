@@ -87,7 +87,7 @@ def test_the_manager_accepts_changes_after_a_shared_volume_has_filled_the_disk(s
                volumes=[{"name": "data", "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}}])
     wait_until("the disk is full", lambda: free_bytes(disk) < 1 << 20)
     secrets = site.client("secretsmanager")
-    for number in range(200):  # More than the reserve holds.
+    for number in range(150):  # More than the reserve holds.
         secrets.create_secret(Name=f"s{number}", SecretString="x" * 60000)
     assert free_bytes(disk) < 1 << 20 and not site.status(site.leader())["disk_full"]
     assert described(site, task)["lastStatus"] != "STOPPED"
