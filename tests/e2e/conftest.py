@@ -90,12 +90,11 @@ def end_processes_left(owner, below):
     return [f"{pid} {line}" for (pid, _), line in sorted(left.items())]
 
 
-def logs_in(directories):
-    """The logs of nodes: NODE/log in a lab, and NODE.log elsewhere."""
+def files_of_nodes(directories):
     for directory in directories:
         for folder, folders, files in os.walk(directory):
             folders[:] = set(folders) - WITHOUT_NODES
-            yield from filter(pathlib.Path.is_file, (pathlib.Path(folder, name) for name in files if name == "log" or name.endswith(".log")))
+            yield from filter(pathlib.Path.is_file, (pathlib.Path(folder, name) for name in files))
 
 
 def problems_in(log, expected_events):
@@ -129,8 +128,11 @@ def checked_environment(module, base):
         problems = [f"left running: {line}" for line in end_processes_left(owner, f"{base}/")]
         written = [path.read_text(errors="replace") for path in sorted(pathlib.Path(reports).glob("report.*"))]
         problems += [text for text in written if re.search(r"(ERROR|SUMMARY): \w+Sanitizer|runtime error: ", text)]
-        for log in logs_in([reports, *(path for path in set(base.iterdir()) - earlier if not path.is_symlink())]):
-            problems += problems_in(log, getattr(module, "EXPECTED_EVENTS", ()))
+        for path in files_of_nodes([reports, *(path for path in set(base.iterdir()) - earlier if not path.is_symlink())]):
+            if path.name == "log" or path.suffix == ".log":  # NODE/log in a lab, and NODE.log elsewhere.
+                problems += problems_in(path, getattr(module, "EXPECTED_EVENTS", ()))
+            elif path.suffix == ".mdb":  # pytest keeps three runs' directories, and each database has preallocated space.
+                path.unlink()
     if problems:
         pytest.fail("\n".join([f"{source.name}:", *problems]), pytrace=False)
 
