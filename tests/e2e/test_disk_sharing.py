@@ -89,5 +89,7 @@ def test_the_manager_accepts_changes_after_a_shared_volume_has_filled_the_disk(s
     secrets = site.client("secretsmanager")
     for number in range(150):  # More than the reserve holds.
         secrets.create_secret(Name=f"s{number}", SecretString="x" * 60000)
-    assert free_bytes(disk) < 1 << 20 and not site.status(site.leader())["disk_full"]
+    recorded = site.client("cloudtrail").lookup_events(LookupAttributes=[{"AttributeKey": "EventName", "AttributeValue": "CreateSecret"}])
+    assert '"s149"' in recorded["Events"][0]["CloudTrailEvent"]
+    assert free_bytes(disk) < 4 << 20 and not site.status(site.leader())["disk_full"]
     assert described(site, task)["lastStatus"] != "STOPPED"

@@ -120,6 +120,7 @@ static int open_file(struct audit_files *files, uint64_t number)
     scope(text_free) char *path = audit_file_path(files, number);
 
     files->fd = open(path, O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    files->allocated = 0;
     return files->fd < 0 ? err_new(-errno) : 0;
 }
 
@@ -137,6 +138,24 @@ static int reopen_last(struct audit_files *files, struct audit_file *last)
     return 0;
 }
 
+/* Keep space for the next records, so that a task that fills the disk does not end the trail. If
+ * there is no space, the write that follows may still fit. */
+static void allocate_ahead(struct audit_files *files, uint64_t end)
+{
+    const uint64_t min_ahead = files->file_bytes / 4, size = end + 2 * min_ahead;
+
+    if (end + min_ahead > files->allocated &&
+        fallocate(files->fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size) == 0)
+        files->allocated = size;
+}
+
+static void release_ahead(const struct audit_files *files, const struct audit_file *file)
+{
+    scope(text_free) char *path = audit_file_path(files, file->number);
+
+    (void)!truncate(path, (off_t)file->bytes);
+}
+
 /* `last` is the current file, or NULL. */
 static int start_file(struct audit_files *files, const struct audit_file *last)
 {
@@ -148,6 +167,8 @@ static int start_file(struct audit_files *files, const struct audit_file *last)
         close(files->fd);
         files->fd = -1;
     }
+    if (last)
+        release_ahead(files, last);
     remove_oldest(files);
     r = open_file(files, number);
     if (r == 0)
@@ -179,9 +200,11 @@ int audit_files_append(struct audit_files *files, struct bytes lines, uint64_t o
     if (r < 0)
         return err_up(r);
     last = &files->items[files->count - 1];
+    allocate_ahead(files, last->bytes + lines.len);
     r = file_write_all(files->fd, lines);
     if (r < 0) {
         (void)!ftruncate(files->fd, (off_t)last->bytes); /* If this fails, one line is corrupt. */
+        files->allocated = 0;
         return err_up(r);
     }
     last->bytes += lines.len;

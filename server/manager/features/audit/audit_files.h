@@ -22,7 +22,8 @@ struct audit_files {
     uint64_t max_bytes, file_bytes;
     struct audit_file *items; /* Sorted by number. The last one is being written. */
     size_t count;
-    int fd; /* Descriptor of the last file; -1 if it is not open. */
+    int fd;             /* Descriptor of the last file; -1 if it is not open. */
+    uint64_t allocated; /* Bytes of that file that have disk blocks, also beyond its end. */
 };
 
 /* Create the directory and scan the existing files. */
