@@ -79,13 +79,12 @@ static int handle_query(void *context, const struct peer_query *query, struct bu
     const struct manager *manager = context;
     struct forecast_context forecast = {manager->metrics, manager->store.env};
     struct cost_context cost = {manager->metrics, manager->store.env};
-    struct audit_copies copies = {manager->audit_copies, manager->startup.self.member.id};
     const struct {
         peer_query_handler *answer;
         void *context;
     } handlers[] = {
         {audit_lookup, context},
-        {audit_copies_store, &copies},
+        {audit_copies_store, manager->audit_copies},
         {metric_query_handler, manager->metrics},
         {cost_answers, &cost},
         {forecast_query_handler, &forecast},
@@ -185,10 +184,8 @@ static struct audit_trail *open_trail(const struct manager_options *options, con
 static void open_copier(struct manager *manager)
 {
     scope(text_free) char *position_file = mem_format("%s/audit/copied", manager->options.dir);
-    const struct audit_copier_config config = {.trail = manager->audit,
-                                               .inquiries = manager->inquiries,
-                                               .position_file = position_file,
-                                               .self = manager->startup.self.member.id};
+    const struct audit_copier_config config = {
+        .trail = manager->audit, .inquiries = manager->inquiries, .position_file = position_file};
 
     manager->audit_copier = audit_copier_open(&manager->loop, &config);
 }

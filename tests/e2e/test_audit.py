@@ -138,6 +138,10 @@ def test_each_manager_returns_the_audit_records_of_all_managers(lab):
     records, complaint = audit(lab, "--name", "PutAccountSetting", where="m1")
     assert "manager m3 is not responding" in complaint
     assert records == told["m1"][0]
+    for name, other in (("m1", "m2"), ("m2", "m1")):  # One of them has been copying to m3.
+        lab.client(managers[name]["api"]).create_cluster(clusterName=f"from-{name}")
+        wait_until("it is copied to the remaining manager",
+                   lambda: any(f"from-{name}" in path.read_text() for path in lab.directory.glob(f"{other}/audit-copies/*")))
     lab.cais("start", "m3")
     wait_until("it tells again what it has recorded",
                lambda: audit(lab, "--name", "PutAccountSetting", where="m1") == told["m1"])

@@ -208,14 +208,28 @@ static void query_manager(struct inquiries *inquiries, const struct inquiry *inq
         part->is_awaited = false;
 }
 
+/* Return the index of the n-th member after this manager, or SIZE_MAX if there is no other. */
+static size_t find_successor(const struct inquiries *inquiries, size_t n)
+{
+    const size_t count = inquiries->member_count;
+
+    for (size_t i = 0; i < count && count > 1; i++)
+        if (inquiries->members[i].id == inquiries->config.self)
+            return (i + 1 + (n - 1) % (count - 1)) % count;
+    return SIZE_MAX;
+}
+
 static void begin_inquiry(struct inquiries *inquiries, struct inquiry *inquiry)
 {
     inquiry->number = ++inquiries->last_number;
     inquiry->until_ms = uv_now(inquiries->loop) + INQUIRY_MS;
-    inquiry->part_count = inquiries->member_count;
-    for (size_t i = 0; i < inquiry->part_count; i++) {
-        struct inquiry_part *part = &inquiry->parts[i];
+    inquiry->part_count = 0;
+    for (size_t i = 0; i < inquiries->member_count; i++) {
+        struct inquiry_part *part;
 
+        if (inquiry->successor && i != find_successor(inquiries, inquiry->successor))
+            continue;
+        part = &inquiry->parts[inquiry->part_count++];
         *part = (struct inquiry_part){.manager = inquiries->members[i].id};
         memcpy(part->name, inquiries->members[i].name, sizeof part->name);
         query_manager(inquiries, inquiry, part);

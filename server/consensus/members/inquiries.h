@@ -47,11 +47,14 @@ struct inquiry_part {
 struct inquiry {
     struct peer_query query; /* Its pointers are borrowed until done(). */
     bool is_broadcast;       /* All managers should store it, and a majority is enough. */
+    /* If not 0, only one other manager is queried: the n-th after this one, counted round and round
+     * the others. */
+    size_t successor;
     void (*done)(struct inquiry *inquiry); /* Called once, on the loop's thread. */
     uint64_t caller;                       /* As in fair_item. */
 
     /* Results for done(). Release them with inquiry_fini(). */
-    struct inquiry_part parts[LIMIT_MANAGERS]; /* One for each manager. */
+    struct inquiry_part parts[LIMIT_MANAGERS]; /* One for each queried manager. */
     size_t part_count;
     bool was_shed; /* No manager was queried. */
 

@@ -11,10 +11,10 @@
 #include "server/base/must.h"
 #include "storage/files/file.h"
 
-/* The request is the sender's id, big-endian, and then the lines. The response is empty. */
+/* The request is the lines. The response is empty. */
 #define ACTION "audit.Copy"
 
-enum { ID_BYTES = 8, BATCH_BYTES = 512 << 10, POLL_MS = 200, RETRY_MS = 2000 };
+enum { BATCH_BYTES = 512 << 10, POLL_MS = 200, RETRY_MS = 500 };
 
 struct audit_copier {
     struct audit_copier_config config;
@@ -25,8 +25,9 @@ struct audit_copier {
     struct audit_position saved, copied, next; /* `next` follows the request's lines. */
     int error;                                 /* Of the last read. */
     uint64_t written; /* The trail's count when nothing was left to copy; UINT64_MAX: unknown. */
+    size_t successor; /* The manager that gets the copies, as in struct inquiry. */
     bool is_enabled;
-    bool is_busy; /* A read or a broadcast is in progress. */
+    bool is_busy; /* A read or an inquiry is in progress. */
     bool is_closing;
 };
 
@@ -89,27 +90,26 @@ static void advance(struct audit_copier *copier)
     pause_for(copier, copier->request.len > BATCH_BYTES / 2 ? 0 : POLL_MS);
 }
 
-static void on_broadcast(struct inquiry *inquiry)
+static void on_sent(struct inquiry *inquiry)
 {
     struct audit_copier *copier = list_entry(inquiry, struct audit_copier, inquiry);
-    bool is_stored = false;
+    const bool is_stored = inquiry->part_count > 0 && inquiry->parts[0].has_answered;
 
-    for (size_t i = 0; i < inquiry->part_count; i++)
-        is_stored |=
-            inquiry->parts[i].has_answered && inquiry->parts[i].manager != copier->config.self;
     inquiry_fini(inquiry);
-    if (is_stored)
+    if (is_stored) {
         advance(copier);
-    else
+    } else {
+        copier->successor++;
         pause_for(copier, RETRY_MS);
+    }
 }
 
-static bool broadcast(struct audit_copier *copier)
+static bool send_lines(struct audit_copier *copier)
 {
     copier->inquiry = (struct inquiry){
         .query = {.action = ACTION, .request = buffer_bytes(&copier->request)},
-        .is_broadcast = true,
-        .done = on_broadcast,
+        .successor = copier->successor,
+        .done = on_sent,
     };
     return inquiries_submit(copier->config.inquiries, &copier->inquiry);
 }
@@ -129,7 +129,6 @@ static void read_next(uv_work_t *work)
 
     save_position(copier);
     buffer_clear(&copier->request);
-    be64_put(buffer_extend(&copier->request, ID_BYTES), copier->config.self);
     copier->next = copier->copied;
     copier->error =
         audit_trail_read_next(copier->config.trail, &copier->next, BATCH_BYTES, &copier->request);
@@ -142,9 +141,9 @@ static void on_read(uv_work_t *work, int status)
     struct audit_copier *copier = work->data;
 
     (void)status; /* The work is never cancelled. */
-    if (copier->error == 0 && copier->request.len == ID_BYTES)
+    if (copier->error == 0 && copier->request.len == 0)
         advance(copier);
-    else if (copier->error < 0 || copier->is_closing || !broadcast(copier))
+    else if (copier->error < 0 || copier->is_closing || !send_lines(copier))
         pause_for(copier, RETRY_MS);
 }
 
@@ -170,6 +169,7 @@ struct audit_copier *audit_copier_open(uv_loop_t *loop, const struct audit_copie
     copier->config.position_file = mem_string(config->position_file);
     copier->saved = copier->copied = load_position(config->position_file);
     copier->written = UINT64_MAX;
+    copier->successor = 1;
     must_succeed(uv_timer_init(loop, &copier->timer));
     copier->timer.data = copier->work.data = copier;
     pause_for(copier, POLL_MS);
@@ -194,20 +194,12 @@ void audit_copier_close(struct audit_copier *copier)
 
 int audit_copies_store(void *context, const struct peer_query *query, struct buffer *out)
 {
-    const struct audit_copies *copies = context;
-    const uint8_t *request = query->request.base;
+    struct audit_trail *copies = context;
 
     (void)out;
     if (strcmp(query->action, ACTION) != 0)
         return -ENOSYS;
-    if (query->request.len < ID_BYTES)
-        return err_new(-EPROTO);
-    if (be64_get(request) == copies->self)
-        return 0;
-    if (!copies->trail)
+    if (!copies)
         return err_new(-ENOENT);
-    return audit_trail_add_lines(copies->trail,
-                                 (struct bytes){request + ID_BYTES, query->request.len - ID_BYTES})
-               ? 0
-               : err_new(-EIO);
+    return audit_trail_add_lines(copies, query->request) ? 0 : err_new(-EIO);
 }

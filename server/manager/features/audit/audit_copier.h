@@ -1,9 +1,10 @@
 /*
- * Copies a manager's audit records to the other managers, so that they survive its loss.
+ * Copies a manager's audit records to another manager, so that they survive its loss.
  *
- * The copier follows the trail's files, and broadcasts their lines (inquiries.h). It goes on once
- * another manager has written them, so records wait on disk for as long as none does. Its position
- * is saved but not synced: after a crash some lines are sent again, and lookups drop duplicates.
+ * The copier follows the trail's files, and sends their lines to the next manager (inquiries.h). If
+ * that one does not write them, it turns to the one after, so records wait on disk for as long as
+ * none does. Its position is saved but not synced: after a crash some lines are sent again, and
+ * lookups drop duplicates.
  *
  * Runs on the core's loop, and reads on libuv's thread pool.
  */
@@ -14,13 +15,12 @@
 
 struct audit_copier;
 
-enum { AUDIT_COPIES_LEVEL = 5 }; /* Below it, some managers may not know the broadcast. */
+enum { AUDIT_COPIES_LEVEL = 5 }; /* Below it, some managers may not know the request. */
 
 struct audit_copier_config {
     struct audit_trail *trail;   /* Borrowed until the loop has ended. */
     struct inquiries *inquiries; /* Borrowed until audit_copier_close(). */
     const char *position_file;   /* Copied. */
-    uint64_t self;               /* This manager's id. */
 };
 
 /* The caller closes the result, which starts disabled. */
@@ -32,10 +32,5 @@ void audit_copier_close(struct audit_copier *copier);
 /* Set whether there are other managers that store copies. */
 void audit_copier_enable(struct audit_copier *copier, bool is_enabled);
 
-/* The context of audit_copies_store(). */
-struct audit_copies {
-    struct audit_trail *trail; /* The other managers' records; NULL if none are stored. */
-    uint64_t self;
-};
-
+/* Its context is the trail of the other managers' records, or NULL if none are stored. */
 peer_query_handler audit_copies_store;
