@@ -9,6 +9,7 @@ numbers = itertools.count()
 while True:
     try:
         connection = psycopg2.connect(host=os.environ["HOST"], user="Master", dbname="Shop", connect_timeout=2,
+                                      sslmode="verify-full", sslrootcert="/etc/cais-ca.pem",
                                       tcp_user_timeout=2000, keepalives_idle=1, keepalives_interval=1)
         connection.autocommit = True
         for number in numbers:

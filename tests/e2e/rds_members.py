@@ -32,6 +32,15 @@ def missing():
     return "no namespaces" if os.geteuid() != 0 or subprocess.run([*ISOLATED, "true"], stderr=subprocess.DEVNULL).returncode else None
 
 
+def certificate(authority="ours"):
+    """Return the variables of a certificate for all members, which is its own CA."""
+    made = subprocess.check_output(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
+                                    "-addext", "subjectAltName=" + ",".join(f"DNS:{HOSTS}{number}" for number in range(3)), "-keyout", "-"],
+                                   text=True, stderr=subprocess.DEVNULL)
+    key, end, public = made.partition("-----END PRIVATE KEY-----\n")
+    return {"RDS_KEY": key + end, "RDS_CERTIFICATE": public, "RDS_AUTHORITY": public, "RDS_AUTHORITY_ID": authority}
+
+
 def position(report):
     high, low = report["lsn"].split("/")
     return int(report["timeline"]), int(high, 16) << 32 | int(low, 16)
@@ -49,7 +58,7 @@ class Member:
         self.variables = {
             "CAIS_MEMBER": str(number), "RDS_HOME": str(self.volume), "RDS_ORIGIN": "new", "RDS_USER": "postgres", "RDS_DATABASE": "",
             "RDS_PASSWORD": PASSWORD, "RDS_PASSWORD_VERSION": "first", "RDS_GENERATION": "1", "RDS_REPLICATION_PASSWORD": "a:b\\c'd e",
-            "RDS_PORT": str(group.port), "RDS_LISTEN": self.host, "RDS_SERVICE": "", "PATH": group.path}
+            "RDS_PORT": str(group.port), "RDS_LISTEN": self.host, "RDS_SERVICE": "", "PATH": group.path, **group.certificate}
 
     def command(self, *words):
         text = "".join((SOURCES / f"{name}.sh").read_text() for name in FILES)
@@ -143,8 +152,9 @@ class Group:
         self.path = f"{PROGRAMS}:{self.install_busybox() if busybox else '/usr/sbin:/usr/bin'}"
         with socket.create_server((f"{HOSTS}0", 0)) as probe:
             self.port = probe.getsockname()[1]
+        self.certificate = certificate()
         self.members = [Member(self, number) for number in range(3)]
-        self.term, self.voters, self.primary, self.order = 0, "", self.members[0], "term=0 primary=0 voters="
+        self.term, self.voters, self.primary, self.order = 0, "", self.members[0], "term=0 primary=0 voters= authority=ours"
 
     def install_busybox(self):
         """The programs of the official Alpine image."""
@@ -189,7 +199,7 @@ class Group:
 
     def appoint(self, primary, members=None):
         self.primary = primary
-        self.send(f"term={self.term} primary={primary.number} voters={self.voters}", members)
+        self.send(f"term={self.term} primary={primary.number} voters={self.voters} authority={primary.variables['RDS_AUTHORITY_ID']}", members)
         primary.wait("primary", timeline=str(self.term))
 
     def elect(self, planned=False):

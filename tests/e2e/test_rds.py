@@ -42,6 +42,7 @@ class Site:
     def __init__(self, lab, *settings):
         self.lab, self.ecs = lab, lab.client()
         self.rds, self.ec2, self.secrets = (lab.client(service=name) for name in ("rds", "ec2", "secretsmanager"))
+        self.authority = lab.directory / "m1/identity/ca.pem"
         add_managed_passwords(self.rds)
         self.cais("settings", "set", f"rds-image-postgres={IMAGE}", f"rds-image-mariadb={IMAGE}", *settings)
         self.group = self.ec2.create_security_group(GroupName="db", Description="db")["GroupId"]
@@ -85,15 +86,17 @@ class Site:
         """Run a statement in PostgreSQL, with one attempt."""
         endpoint = self.describe(name)["Endpoint"]
         (host,) = harness.resolve(endpoint["Address"], self.lab.managers()[self.lab.leader()]["api"])
-        with contextlib.closing(psycopg2.connect(host=host, port=endpoint["Port"], user="Master", dbname="Shop", password=password,
-                                                 **({"connect_timeout": harness.HANG_S} | options))) as connection:
+        defaults = {"host": endpoint["Address"], "sslmode": "verify-full", "sslrootcert": self.authority, "connect_timeout": harness.HANG_S}
+        with contextlib.closing(psycopg2.connect(hostaddr=host, port=endpoint["Port"], user="Master", dbname="Shop", password=password,
+                                                 **(defaults | options))) as connection:
             connection.autocommit = True
             cursor = connection.cursor()
             cursor.execute(statement)
             return [row[0] for row in cursor] if cursor.description else None
 
     def mariadb(self, name, statement, password=PASSWORD):
-        return self.cais("exec", self.service(name), "--", "mariadb", "-h", f"{name}.rds.internal", "--ssl", "-uMaster", f"-p{password}", "-Ne", statement, "Shop").split()
+        return self.cais("exec", self.service(name), "--", "mariadb", "-h", f"{name}.rds.internal", "--ssl-verify-server-cert", "--ssl-ca=/tmp/ca.pem",
+                         "-uMaster", f"-p{password}", "-Ne", statement, "Shop").split()
 
     def set_parameter(self, group, name, value, method):
         self.rds.modify_db_parameter_group(DBParameterGroupName=group, Parameters=[{"ParameterName": name, "ParameterValue": value, "ApplyMethod": method}])
@@ -122,7 +125,10 @@ def refused(text):
 
 def test_an_available_instance_serves_queries_with_its_settings(site):
     instance = site.wait("pg")
-    assert site.sql("pg", "show max_connections", sslmode="require") == ["42"]
+    assert site.sql("pg", "show max_connections") == ["42"]
+    for other in ("ha.rds.internal", "cais-manager", "localhost"):
+        with pytest.raises(psycopg2.OperationalError, match="does not match host name"):
+            site.sql("pg", "select 1", host=other)
     assert (instance["AvailabilityZone"], instance["Endpoint"]["Port"]) == ("us-east-1c", 5433)
     with pytest.raises(psycopg2.OperationalError, match="password authentication failed"):
         site.sql("pg", "select 1", "another password")
@@ -163,8 +169,9 @@ def test_rights_in_ecs_and_secrets_manager_do_not_reach_an_instance(site):
                                              aws_secret_access_key=key["SecretAccessKey"]) for name in ("ecs", "secretsmanager"))
     with refused("rds:ModifyDBInstance"):
         ecs.run_task(taskDefinition=service, networkConfiguration={"awsvpcConfiguration": {"subnets": SUBNETS}})
-    with refused("rds:ModifyDBInstance"):
-        secrets.get_secret_value(SecretId="rds!given-" + instance["DbiResourceId"])
+    for suffix in ("", "-certificate"):
+        with refused("rds:ModifyDBInstance"):
+            secrets.get_secret_value(SecretId="rds!given-" + instance["DbiResourceId"] + suffix)
     site.wait("ha")
     assert json.loads(secrets.get_secret_value(SecretId=site.describe("ha")["MasterUserSecret"]["SecretArn"])["SecretString"]) == site.secret("ha")
     for command, action in ((["exec", service, "--", "true"], "rds:ModifyDBInstance"), (["logs", site.service("maria")], "rds:DownloadDBLogFilePortion")):
@@ -247,10 +254,12 @@ class Application:
         instance = site.wait("ha")
         self.site, self.password = site, site.secret("ha")["password"]
         site.sql("ha", "create table numbers (n int primary key)", self.password)
+        site.lab.client(service="ssm").put_parameter(Name="cais-ca", Type="String", Value=site.authority.read_text(), Overwrite=True)
         site.ecs.register_task_definition(family="app", networkMode="awsvpc", containerDefinitions=[{
             "name": "main", "image": IMAGE, "memory": 128, "stopTimeout": 2, "command": ["python3", "-c", APPLICATION],
             "environment": [{"name": "HOST", "value": instance["Endpoint"]["Address"]}],
-            "secrets": [{"name": "PGPASSWORD", "valueFrom": instance["MasterUserSecret"]["SecretArn"] + ":password::"}]}])
+            "secrets": [{"name": "PGPASSWORD", "valueFrom": instance["MasterUserSecret"]["SecretArn"] + ":password::"},
+                        {"name": "file:/etc/cais-ca.pem", "valueFrom": "cais-ca"}]}])
         (task,) = site.ecs.run_task(taskDefinition="app", networkConfiguration={"awsvpcConfiguration": {"subnets": SUBNETS[2:]}})["tasks"]
         self.id = task["taskArn"].split("/")[-1]
 

@@ -272,6 +272,22 @@ def test_a_primary_whose_log_cannot_be_synced_reports_that(group):
         commit.result()
 
 
+def test_a_standby_verifies_the_primary_unless_the_order_names_another_authority(group):
+    member = group.standbys()[0]
+
+    def restart(certificate):
+        member.stop()
+        member.variables |= certificate
+        member.start()
+
+    restart(rds_members.certificate("ours"))
+    wait_until("it refuses the primary", lambda: "certificate verify failed" in (member.root / "tmp/member/session").read_text())
+    assert member.report()["state"] != "standby"
+    restart(rds_members.certificate("newer"))
+    member.wait("standby")
+    restart(group.certificate)
+
+
 def test_a_snapshot_starts_another_group_that_requires_tls(group):
     """The snapshot has a later timeline, and other passwords."""
     restored = rds_members.Group()

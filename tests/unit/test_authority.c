@@ -92,6 +92,23 @@ TEST(a_site_serves_its_names_and_is_nobody_in_the_cluster)
     ck_assert_int_eq(identity_of(certificate, &identity), IDENTITY_MALFORMED);
 }
 
+TEST(a_database_certificate_lasts_as_long_as_the_authority_and_is_no_identity)
+{
+    scope(buffer_fini) struct buffer text = {0}, key = {0};
+    scope(x509_free) X509 *certificate = NULL, *root = pem_certificate(bytes_of(&pki.ca));
+    struct identity identity;
+
+    authority_issue_database(pki.authority, "shop.rds.internal", &text, &key);
+    certificate = pem_certificate(bytes_of(&text));
+    ck_assert_int_eq(X509_check_host(certificate, "shop.rds.internal", 0, 0, NULL), 1);
+    ck_assert_int_eq(X509_check_host(certificate, AUTHORITY_MANAGER_NAME, 0, 0, NULL), 0);
+    ck_assert_int_eq(X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0), 0);
+    ck_assert_int_eq(X509_check_ca(certificate), 0);
+    ck_assert_int_eq(identity_of(certificate, &identity), IDENTITY_MALFORMED);
+    ck_assert_int_eq(ASN1_TIME_compare(X509_get0_notAfter(certificate), X509_get0_notAfter(root)),
+                     0);
+}
+
 TEST(another_request_is_for_the_same_key)
 {
     scope(buffer_fini) struct buffer key = {0}, first = {0}, again = {0};

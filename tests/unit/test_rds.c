@@ -580,6 +580,7 @@ TEST(a_conversion_replaces_only_a_copy_that_was_never_served)
         "  eval \"$(printf %s \"$script\" |\n"
         "    sed \"s," DB_VOLUME_PATH ",$1,g; s," DB_DONE_PATH ",done,\")\"\n"
         "  idle() { :; }; chown() { :; }; sync() { :; }; has() { false; }\n"
+        "  install_certificate() { :; }\n"
         "  run_engine() { echo newest >$1/rows; }\n"
         "  $2\n"
         ")\n"

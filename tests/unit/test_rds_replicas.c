@@ -2,6 +2,7 @@
 #include "server/model/doctor/findings.h"
 #include "server/model/efs/efs_volume.h"
 #include "server/model/task/interruption.h"
+#include "server/services/rds/api/certificate.h"
 #include "server/services/rds/api/health.h"
 #include "server/services/rds/api/member_lines.h"
 #include "server/services/rds/manager/failovers.h"
@@ -314,6 +315,22 @@ TEST(members_that_are_ahead_of_restored_managers_get_a_higher_term)
     w.now_ms += 60000;
     decide();
     assert_channel("term=10 primary=none", DB_NO_MEMBER);
+}
+
+TEST(an_order_names_the_authority_of_its_primary_and_not_the_newest)
+{
+    scope(text_free) char *old = db_authority_id(&w.settings);
+
+    start_instance();
+    assert_channel(old, 1);
+    w.settings.ca_certificate = (ProtobufCBinaryData){3, (uint8_t *)"new"};
+    change("RebootDBInstance", DB);
+    reconcile();
+    says(0, "term=9 state=standby timeline=9");
+    db_each_member (number)
+        says(number, "term=10 state=fenced timeline=2 lsn=0/20");
+    assert_channel("term=10", DB_NO_MEMBER);
+    assert_channel(old, DB_NO_MEMBER);
 }
 
 TEST(changes_that_would_break_replication_are_refused)

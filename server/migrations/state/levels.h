@@ -87,6 +87,7 @@ enum level_change {
     LEVEL_ZONE_DELEGATION = 4,     /* A new public zone inside another waits for its delegation. */
 
     LEVEL_UNMARKED_RECORDS = 5, /* No record marks the level at which it was created (level_5.c). */
+    LEVEL_VERIFIED_TLS = 5,     /* Listeners need TLS 1.2; DB members and email verify peers. */
 };
 
 struct apply;

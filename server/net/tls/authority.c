@@ -271,7 +271,7 @@ int authority_issue(const struct authority *authority, const struct authority_gr
     return 0;
 }
 
-/* ---- certificates for HTTPS servers */
+/* ---- certificates for HTTPS servers and databases */
 
 static bool is_address(const char *name)
 {
@@ -319,30 +319,45 @@ static bool add_name(void *context, const char *name)
     return true;
 }
 
-/* Set a subject that cannot be a node's: it has no OU. */
-static void set_https_subject(X509 *certificate, const struct authority *authority,
-                              const char *names)
+/* Create an unsigned certificate without times. Its subject cannot be a node's: it has no OU. */
+static X509 *new_server_certificate(const struct authority *authority, EVP_PKEY *key,
+                                    const char *title, const char *names)
 {
     X509_NAME *issuer = X509_get_subject_name(authority->certificate);
+    X509 *certificate = new_certificate(key);
     scope(buffer_fini) struct buffer all = {0};
 
+    must(authority_names_are_valid(names));
     each_name(names, add_name, &all);
-    add_to_name(X509_get_subject_name(certificate), NID_commonName, "Cais API");
+    add_to_name(X509_get_subject_name(certificate), NID_commonName, title);
     must_do(X509_set_issuer_name(certificate, issuer) == 1);
+    set_extensions(certificate, authority->certificate);
     add_extension(certificate, authority->certificate, NID_ext_key_usage, "serverAuth");
     add_extension(certificate, authority->certificate, NID_subject_alt_name, buffer_text(&all));
+    return certificate;
 }
 
 void authority_issue_https(const struct authority *authority, const char *names, int64_t now_s,
                            int64_t life_s, struct buffer *out_certificate, struct buffer *out_key)
 {
     scope(pkey_free) EVP_PKEY *key = new_key();
-    scope(x509_free) X509 *certificate = new_certificate(key);
+    scope(x509_free) X509 *certificate = new_server_certificate(authority, key, "Cais API", names);
 
-    must(authority_names_are_valid(names));
     set_validity(certificate, &(struct authority_grant){.now_s = now_s, .life_s = life_s});
-    set_extensions(certificate, authority->certificate);
-    set_https_subject(certificate, authority, names);
+    must_do(X509_sign(certificate, authority->key, EVP_sha256()) > 0);
+    pem_put_certificate(out_certificate, certificate);
+    pem_put_private_key(out_key, key);
+}
+
+void authority_issue_database(const struct authority *authority, const char *names,
+                              struct buffer *out_certificate, struct buffer *out_key)
+{
+    scope(pkey_free) EVP_PKEY *key = new_key();
+    scope(x509_free) X509 *certificate =
+        new_server_certificate(authority, key, "Cais database", names);
+
+    must_do(X509_set1_notBefore(certificate, X509_get0_notBefore(authority->certificate)) == 1);
+    must_do(X509_set1_notAfter(certificate, X509_get0_notAfter(authority->certificate)) == 1);
     must_do(X509_sign(certificate, authority->key, EVP_sha256()) > 0);
     pem_put_certificate(out_certificate, certificate);
     pem_put_private_key(out_key, key);

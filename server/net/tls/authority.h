@@ -88,6 +88,11 @@ bool authority_names_are_valid(const char *names);
 void authority_issue_https(const struct authority *authority, const char *names, int64_t now_s,
                            int64_t life_s, struct buffer *out_certificate, struct buffer *out_key);
 
+/* Like authority_issue_https(), for a DB instance. The certificate is valid exactly as long as the
+ * authority, because nothing can hand a new one to a running engine. */
+void authority_issue_database(const struct authority *authority, const char *names,
+                              struct buffer *out_certificate, struct buffer *out_key);
+
 /* ---- certificates for users' sites. Users choose their names, so they come from a separate
  * authority that no node trusts. */
 

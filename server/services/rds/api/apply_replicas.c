@@ -8,6 +8,7 @@
 #include "server/model/task/service_tags.h"
 #include "server/model/task/task_network.h"
 #include "server/services/rds/api/apply.h"
+#include "server/services/rds/api/certificate.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/api/member_lines.h"
 #include "server/services/rds/api/parts.h"
@@ -130,6 +131,25 @@ static bool is_valid(const Database__Replication *replication)
            replication->primary < DB_MEMBERS;
 }
 
+/* An order names the CA of its primary's certificate, so that standbys know whether they can verify
+ * it. During a rolling change, they may have another. The caller frees *out. */
+static int format_order(struct apply *a, const Database__Instance *instance,
+                        const struct db_election *election, char **out)
+{
+    scope(db_replicas_fini) struct db_replicas replicas = {0};
+    scope(text_free) char *authority_id = NULL;
+    int r = 0;
+
+    if (election->stage != DB_STAGE_ELECTING && !apply_is_before(a, LEVEL_VERIFIED_TLS)) {
+        r = db_replicas_read(a->txn, instance, &replicas);
+        if (r == 0)
+            r = db_member_authority(a->txn, &replicas, election->primary, &authority_id);
+    }
+    if (r == 0)
+        *out = db_order_format(election, authority_id);
+    return err_up(r);
+}
+
 /* The version makes the decisions one sequence, whichever leaders have made them. The order and the
  * route change in the same command, so no member acts on a decision that is not committed. */
 int db_advance_replication(struct apply *a, const void *message)
@@ -147,7 +167,9 @@ int db_advance_replication(struct apply *a, const void *message)
         advance->replication->version != instance->replication->version + 1)
         return db_refuse(a, db_instances.wrong_state, "The DB instance has changed.");
     election = db_election_of(advance->replication);
-    order = db_order_format(&election);
+    r = format_order(a, instance, &election, &order);
+    if (r < 0)
+        return err_up(r);
     message_free(&instance->replication->base);
     instance->replication = db_replication_new(&election, advance->replication->version);
     r = channel_set(a, advance->service_seq, order, db_election_route(&election));

@@ -6,6 +6,7 @@
 #include "server/base/text.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
+#include "server/services/rds/api/certificate.h"
 #include "server/services/rds/api/health.h"
 #include "server/services/rds/api/parts.h"
 
@@ -62,6 +63,8 @@ static int inspect_instances(const struct render *render, Operator__Inspection *
 {
     int r = db_inspect_health(render, inspection);
 
+    if (r == 0)
+        r = db_inspect_certificates(render, inspection);
     return err_up(r < 0 ? r : db_inspect_archives(render, inspection));
 }
 

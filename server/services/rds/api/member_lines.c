@@ -26,7 +26,7 @@ const char *db_member_state_name(enum db_member_state state)
     return state_names[state];
 }
 
-char *db_order_format(const struct db_election *election)
+char *db_order_format(const struct db_election *election, const char *authority_id)
 {
     scope(buffer_fini) struct buffer line = {0};
     const char *comma = "";
@@ -44,6 +44,8 @@ char *db_order_format(const struct db_election *election)
     }
     if (election->is_planned)
         buffer_append_format(&line, " from=%d", election->primary);
+    if (authority_id)
+        buffer_append_format(&line, " authority=%s", authority_id);
     return mem_string(buffer_text(&line));
 }
 

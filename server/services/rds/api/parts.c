@@ -19,19 +19,26 @@ enum {
     NEWEST_TASKS = 8, /* Only these are read, because a failing engine leaves thousands. */
 };
 
+const char *db_definition_variable(const State__TaskDefinition *definition, const char *name)
+{
+    const Ecs__ContainerDefinition *container;
+
+    if (!definition || !definition->spec)
+        return NULL;
+    container = definition->spec->container_definitions[0];
+    for (size_t i = 0; i < container->n_environment; i++)
+        if (text_equals(container->environment[i]->name, name))
+            return container->environment[i]->value;
+    return NULL;
+}
+
 bool db_definition_is_current(const Database__Instance *instance,
                               const State__TaskDefinition *definition)
 {
     scope(text_free) char *generation = mem_format("%" PRIu64, instance->generation);
-    const Ecs__ContainerDefinition *container;
 
-    if (!definition || !text_equals(definition->family, instance->part_name))
-        return false;
-    container = definition->spec->container_definitions[0];
-    for (size_t i = 0; i < container->n_environment; i++)
-        if (text_equals(container->environment[i]->name, DB_GENERATION))
-            return text_equals(container->environment[i]->value, generation);
-    return false;
+    return definition && text_equals(definition->family, instance->part_name) &&
+           text_equals(db_definition_variable(definition, DB_GENERATION), generation);
 }
 
 static bool has_crashed(const State__TaskStatus *status)

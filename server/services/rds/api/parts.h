@@ -40,7 +40,8 @@ static inline void db_parts_fini_scoped(struct db_parts *parts)
 /* Get the instance that a service is part of. *out stays NULL if there is none. */
 int db_service_instance(struct txn *txn, const State__Service *service, Database__Instance **out);
 
-/* `definition` may be NULL. */
+/* For these two, `definition` may be NULL. The value is borrowed from it, or NULL. */
+const char *db_definition_variable(const State__TaskDefinition *definition, const char *name);
 bool db_definition_is_current(const Database__Instance *instance,
                               const State__TaskDefinition *definition);
 

@@ -12,8 +12,7 @@ postgres_defaults() {
   echo --max_connections=$(least $(($1 / 9531392)) 5000) \
     --shared_buffers=$(($(usable_mib $2) / 4))MB --effective_cache_size=$(($(usable_mib $2) / 2))MB
   case $(postgres -V) in *') 9.'* | *') 1'[0-4]*) return ;; esac
-  if has openssl; then echo --rds.force_ssl=1
-  else echo 'warning: the image has no openssl, so connections are not encrypted' >&2; fi
+  echo --rds.force_ssl=1
 }
 
 # The server and a snapshot need 768 MiB besides the pool. MySQL would round a pool up to whole GiB.

@@ -52,11 +52,9 @@ create() {
   touch /tmp/done; idle
 }
 
-create_certificate() {
-  has openssl || return 0
-  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 \
-    -subj /CN=rds.internal -keyout /tmp/tls.key -out /tmp/tls.crt 2>/dev/null
-  chmod 600 /tmp/tls.key; chown $owner /tmp/tls.key
+install_certificate() {
+  (umask 077; printf %s "$RDS_KEY" >/tmp/tls.key); chown $owner /tmp/tls.key; unset RDS_KEY
+  printf %s "$RDS_CERTIFICATE" >/tmp/tls.crt; printf %s "$RDS_AUTHORITY" >/tmp/ca.pem
 }
 
 # After `cais volumes restore`, the volume has only the backup.
@@ -66,7 +64,7 @@ serve() {
   [ -d $live/db ] || fail 'the data of this DB instance is missing: restore a snapshot'
   [ $RDS_HOME = $volume ] || { touch $live/served; sync $live; rm -rf $volume/live; }
   update_password $live "$@"; unset RDS_PASSWORD
-  create_certificate
+  install_certificate
   run_engine $live/db "$@" &
   trap 'kill -$stop_signal $!; wait $!; exit' TERM INT
   wait $!

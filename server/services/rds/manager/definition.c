@@ -4,6 +4,7 @@
 
 #include "proto/codec/json.h"
 #include "server/base/text.h"
+#include "server/services/rds/api/certificate.h"
 #include "server/services/rds/manager/plan.h"
 #include "server/services/rds/manager/scripts.h"
 
@@ -20,7 +21,7 @@ enum {
     RETRIES_MAX = 10,
 };
 
-static bool runs_engine(const Database__Instance *instance)
+bool db_runs_engine(const Database__Instance *instance)
 {
     return instance->phase == DB_PHASE(SERVE) || instance->phase == DB_PHASE(FINAL);
 }
@@ -29,7 +30,7 @@ static json_t *command_of(const State__Settings *settings, const Database__Insta
 {
     const char *chore = instance->phase == DB_PHASE(CREATE) ? "create" : "erase";
     const char *engine = db_is_replicated(instance) ? "member" : "serve";
-    json_t *command = json_pack("[s]", runs_engine(instance) ? engine : chore);
+    json_t *command = json_pack("[s]", db_runs_engine(instance) ? engine : chore);
 
     if (db_has_class_defaults(settings, instance) && !instance->definition)
         json_array_insert_new(command, 0, json_string("with_class"));
@@ -44,8 +45,8 @@ static json_t *home_of(const Database__Instance *instance)
 {
     if (!*instance->file_system)
         return json_string(DB_VOLUME_PATH);
-    return runs_engine(instance) ? json_string(DB_SHARED_PATH)
-                                 : json_sprintf(DB_SHARED_PATH "/%s", instance->part_name);
+    return db_runs_engine(instance) ? json_string(DB_SHARED_PATH)
+                                    : json_sprintf(DB_SHARED_PATH "/%s", instance->part_name);
 }
 
 static void add_variable(json_t *list, const char *name, json_t *value)
@@ -106,9 +107,18 @@ static json_t *health_check_of(const Database__Instance *instance)
         db_is_replicated(instance) ? DB_SCRIPT_RUN "is_in_service" : DB_SCRIPT_RUN "answers";
 
     return json_pack("{s[ss] si si si}", "command", "CMD-SHELL",
-                     runs_engine(instance) ? answers : "test -e " DB_DONE_PATH, "interval",
+                     db_runs_engine(instance) ? answers : "test -e " DB_DONE_PATH, "interval",
                      copies ? INTERVAL_MAX_S : INTERVAL_MIN_S, "retries", copies ? RETRIES_MAX : 3,
                      "startPeriod", START_PERIOD_MAX_S);
+}
+
+/* Takes ownership of `value_from`. */
+static void add_secret(json_t *container, const char *name, json_t *value_from)
+{
+    if (!json_object_get(container, "secrets"))
+        json_object_set_new(container, "secrets", json_array());
+    json_array_append_new(json_object_get(container, "secrets"),
+                          json_pack("{ss so}", "name", name, "valueFrom", value_from));
 }
 
 static void add_password(json_t *container, const State__Settings *settings,
@@ -117,9 +127,8 @@ static void add_password(json_t *container, const State__Settings *settings,
     scope(text_free) char *arn = db_secret_arn(settings, instance);
 
     if (*instance->password_version)
-        json_object_set_new(container, "secrets",
-                            json_pack("[{ss ss++}]", "name", "RDS_PASSWORD", "valueFrom", arn,
-                                      ":password::", instance->password_version));
+        add_secret(container, "RDS_PASSWORD",
+                   json_sprintf("%s:password::%s", arn, instance->password_version));
 }
 
 static void add_members_password(json_t *container, const State__Settings *settings,
@@ -128,11 +137,19 @@ static void add_members_password(json_t *container, const State__Settings *setti
     scope(text_free) char *name = db_members_secret_name(instance);
     scope(text_free) char *arn = secret_arn(settings, name, "");
 
-    if (!json_object_get(container, "secrets"))
-        json_object_set_new(container, "secrets", json_array());
-    json_array_append_new(
-        json_object_get(container, "secrets"),
-        json_pack("{ss ss}", "name", "RDS_REPLICATION_PASSWORD", "valueFrom", arn));
+    add_secret(container, "RDS_REPLICATION_PASSWORD", json_string(arn));
+}
+
+static void add_certificate(json_t *container, const State__Settings *settings,
+                            const Database__Instance *instance)
+{
+    scope(text_free) char *name = db_certificate_secret_name(instance);
+    scope(text_free) char *arn = secret_arn(settings, name, ""), *id = db_authority_id(settings);
+
+    add_variable(json_object_get(container, "environment"), DB_AUTHORITY_ID, json_string(id));
+    add_secret(container, "RDS_KEY", json_sprintf("%s:key::%s", arn, id));
+    add_secret(container, "RDS_CERTIFICATE", json_sprintf("%s:certificate::%s", arn, id));
+    add_secret(container, "RDS_AUTHORITY", json_sprintf("%s:authority::%s", arn, id));
 }
 
 static void add_log_export(json_t *container, const State__Settings *settings,
@@ -175,6 +192,8 @@ static json_t *container_of(const State__Settings *settings, const Database__Ins
     add_password(container, settings, instance);
     if (db_has_members(instance))
         add_members_password(container, settings, instance);
+    if (db_runs_engine(instance))
+        add_certificate(container, settings, instance);
     add_log_export(container, settings, instance);
     return container;
 }
@@ -248,7 +267,7 @@ json_t *db_definition(const State__Settings *settings, const Database__Instance 
         json_array_append_new(volumes, json_pack("{ss s{ss ss+}}", "name", "shared",
                                                  "efsVolumeConfiguration", "fileSystemId",
                                                  instance->file_system, "rootDirectory", "/",
-                                                 runs_engine(instance) ? name : ""));
+                                                 db_runs_engine(instance) ? name : ""));
     }
     json_object_set_new(container, "mountPoints", mounts);
     if (adopts(instance))

@@ -86,7 +86,7 @@ static void decision_done(struct controller *controller, struct submission *subm
 {
     const Database__AdvanceReplication *advance = (void *)submission->request;
     const struct db_election election = db_election_of(advance->replication);
-    scope(text_free) char *order = db_order_format(&election);
+    scope(text_free) char *order = db_order_format(&election, NULL);
 
     if (submission->succeeded)
         log_info("databases.decided instance=%s order=\"%s\" routed=%d", advance->name, order,

@@ -34,6 +34,7 @@ accept_order() {
   get term "$order"; term=$value
   get voters "$order"; voters=$value
   get primary "$order"; primary=$value
+  get authority "$order"; primary_authority=$value
 }
 
 # A machine that has restarted may have an older order than the one that the member has stored.
@@ -246,7 +247,7 @@ open_events() {
 load_state() {
   mkdir -p $kept/trash; touch $kept/.cais-no-backup; chmod 711 $RDS_HOME; sync $RDS_HOME
   [ -e $kept/id ] || store $kept/id "$(od -An -N6 -tx1 /dev/urandom | tr -d ' ')"
-  id=$(cat $kept/id) term=-1 primary=none voters=''
+  id=$(cat $kept/id) term=-1 primary=none voters='' primary_authority=''
   [ ! -e $kept/order ] || accept_order "$(cat $kept/order)"
   phase='' engine='' job='' job_number=0 problem='' stopping='' reported='' reported_at=0
   resume_at=0 crashes=0 stalls=0 has_run='' has_copied='' must_copy=''
@@ -254,7 +255,7 @@ load_state() {
 
 member() {
   check_image; check_options "$@"
-  open_events; load_state; create_certificate; measure_disk; read_clock
+  open_events; load_state; install_certificate; measure_disk; read_clock
   export HOME=$work
   trap 'stopping=yes; echo >&3' TERM INT
   fence

@@ -3,7 +3,11 @@
 
 # ---- connections. The settings undo what users may have chosen, and keep passwords out of logs.
 
+# The managers say whether the primary has a certificate from this member's CA. It has none only
+# while a reboot replaces the members' certificates one by one.
 peer() {
+  [ "$primary_authority" != $RDS_AUTHORITY_ID ] ||
+    printf 'sslmode=verify-full sslrootcert=/tmp/ca.pem '
   echo "host=$RDS_SERVICE-$primary port=$RDS_PORT user=rdsadmin gssencmode=disable" \
     "connect_timeout=5 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"
 }

@@ -97,10 +97,8 @@ initialize() {
   } | run_sql "$@"
 }
 
-# MySQL creates a certificate itself.
 run_engine() {
-  [ $server = mysqld ] || [ ! -e /tmp/tls.key ] ||
-    set -- "$@" --ssl-cert=/tmp/tls.crt --ssl-key=/tmp/tls.key
+  set -- "$@" --ssl-cert=/tmp/tls.crt --ssl-key=/tmp/tls.key
   [ $server = mariadbd ] || set -- "$@" --loose-mysqlx=OFF --plugin-load-add=mysql_clone.so
   [ $server = mysqld ] || has mariadb-backup ||
     echo 'warning: the image has no mariadb-backup, so snapshots are text dumps' >&2

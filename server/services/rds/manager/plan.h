@@ -52,6 +52,10 @@ int db_random_password(char **out);
 /* Create the repository's password, unless it exists. Returns 0 or DB_PLANNED. */
 int db_plan_backup_secret(struct db_plan *plan);
 
+/* Issue the instance's certificate, unless the cluster's current CA has. Returns 0 or DB_PLANNED.
+ */
+int db_plan_certificate(struct db_plan *plan, const Database__Instance *instance);
+
 /* Get the location of the backup's repository. The caller frees *out. */
 int db_repository_of(const struct db_plan *plan, const Database__Backup *backup, char **out);
 
@@ -72,6 +76,9 @@ struct db_source {
 int db_source_read(struct txn *txn, const Database__Instance *instance,
                    const struct db_parts *parts, struct db_source *out);
 void db_source_fini(struct db_source *source);
+
+/* Return whether the task of the instance's phase serves, rather than creates or erases data. */
+bool db_runs_engine(const Database__Instance *instance);
 
 /* Return the RegisterTaskDefinition request of the instance's generation. The caller frees it. */
 json_t *db_definition(const State__Settings *settings, const Database__Instance *instance);

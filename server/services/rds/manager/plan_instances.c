@@ -8,6 +8,7 @@
 #include "server/api/volumes/sites.h"
 #include "server/model/task/cluster_policies.h"
 #include "server/model/task/service_tags.h"
+#include "server/services/rds/api/certificate.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/manager/plan.h"
 #include <sys/param.h>
@@ -79,7 +80,7 @@ static int report_problem(struct subject *s, const char *problem)
     return db_plan_add(s->plan, advance_new(s->instance, DB_EVENT(PROBLEM), problem));
 }
 
-/* ---- the password and the DNS name */
+/* ---- the secrets and the DNS name */
 
 static int generate_password(struct subject *s)
 {
@@ -113,15 +114,22 @@ static int create_members_password(struct subject *s)
                       password);
 }
 
-static int delete_members_password(struct subject *s)
+static int delete_secret(struct subject *s, char *name_of(const Database__Instance *instance))
 {
-    scope(text_free) char *name = db_members_secret_name(s->instance);
+    scope(text_free) char *name = name_of(s->instance);
     int r = table_has(s->plan->txn, &secret_table, key_text(name));
 
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     return DB_REQUEST(s->plan, secrets__delete_secret, "{ss sb}", "SecretId", name,
                       "ForceDeleteWithoutRecovery", true);
+}
+
+static int delete_secrets(struct subject *s)
+{
+    int r = delete_secret(s, db_members_secret_name);
+
+    return r != 0 ? r : delete_secret(s, db_certificate_secret_name);
 }
 
 static bool owns_name(const struct subject *s)
@@ -173,6 +181,9 @@ static int register_definition(struct subject *s)
 
     if (r < 0 || db_definition_is_current(s->instance, newest))
         return err_up(r);
+    r = db_runs_engine(s->instance) ? db_plan_certificate(s->plan, s->instance) : 0;
+    if (r != 0)
+        return r;
     return db_plan_add_json(s->plan, &ecs__register_task_definition_request__descriptor,
                             db_definition(s->plan->settings, s->instance));
 }
@@ -506,7 +517,7 @@ static int plan_instance(struct db_plan *plan, const Database__Instance *instanc
                                         remove_all_copies,
                                         delete_old_definitions,
                                         delete_name,
-                                        delete_members_password,
+                                        delete_secrets,
                                         report_ready,
                                         NULL};
     scope(subject_fini) struct subject s = {plan, .instance = instance};

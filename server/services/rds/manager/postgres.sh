@@ -40,8 +40,7 @@ run_engine() {
   host=host
   case " $* " in *' --rds.force_ssl=1 '*) host=hostssl ;; esac
   { echo 'local all,replication rdsadmin trust'; client_access $host; } >/tmp/hba
-  [ $host = host ] && [ ! -e /tmp/tls.key ] ||
-    set -- "$@" --ssl=on --ssl_cert_file=/tmp/tls.crt --ssl_key_file=/tmp/tls.key
+  set -- "$@" --ssl=on --ssl_cert_file=/tmp/tls.crt --ssl_key_file=/tmp/tls.key
   rm -f $1/postmaster.pid
   exec $as_owner postgres -D "$@" --hba_file=/tmp/hba -k /tmp -p $RDS_PORT -h $RDS_LISTEN
 }
