@@ -152,6 +152,11 @@ const struct flag manager_flags[] = {
     {"smtp-login", "FILE",
      "with --smtp: a file with USER:PASSWORD, readable only by its owner [none]",
      FIELD(smtp_login)},
+    {"smtp-authority", "FILE", "with --smtp: PEM certificates to verify it with [this machine's]",
+     FIELD(smtp_authority)},
+    {"smtp-insecure", NULL,
+     "with --smtp smtp://... and no login: accept any certificate, and a server without TLS",
+     FIELD(smtp_insecure)},
     {"smtp-from", "ADDRESS", "sender address of email [cais@localhost]", FIELD(smtp_from)},
     {"prometheus", "URL",
      "where the leader sends all metrics by remote write, such as "

@@ -71,6 +71,8 @@ struct manager_options {
     const char *notify_url;
     const char *smtp;
     const char *smtp_login;
+    const char *smtp_authority;
+    bool smtp_insecure;
     const char *smtp_from;
     const char *prometheus;
     const char *prometheus_token;

@@ -4,12 +4,14 @@ import json
 
 import pytest
 
+import advice
 import harness
 import released
 import upgrades
 
 DAY_S = 24 * 3600
 MIGRATION_TIMER = "09"  # In a key of queue_timer, after the time.
+TLS_1_2 = "ELBSecurityPolicy-TLS13-1-2-2021-06"
 CLASS_TAG = {"Key": "cais:class-defaults", "Value": "off"}
 
 
@@ -120,6 +122,40 @@ def test_a_db_instance_keeps_its_image_and_gets_its_class_only_without_the_tag(f
     call(fourth, "rds.RemoveTagsFromResource", ResourceName=arn, **{"TagKeys.member.1": CLASS_TAG["Key"]})
     engine = rebooted_engine()
     assert "with_class" in engine["command"] and engine["cpu"] > 0
+
+
+@pytest.mark.slow
+def test_connections_without_verification_continue_and_the_doctor_has_their_fixes(fourth):
+    def doctor():
+        return fourth.run_cais("m1", "doctor", check=False)
+
+    def listen(port):
+        return elb.create_listener(LoadBalancerArn=balancer, Protocol="HTTPS", Port=port, Certificates=[{"CertificateArn": certificate}],
+                                   DefaultActions=[{"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "200"}}])["Listeners"][0]
+
+    def policy_of(listener):
+        return elb.describe_listeners(ListenerArns=[listener["ListenerArn"]])["Listeners"][0]["SslPolicy"]
+
+    fourth.signing = ["--any-key"]
+    fourth.open_directory("--max-level", 4)
+    elb, acm = (fourth.client("m1", service=name) for name in ("elbv2", "acm"))
+    issued = acm.list_certificates(CertificateStatuses=["ISSUED"], Includes={"keyTypes": ["RSA_2048", "EC_prime256v1"]})
+    certificate = issued["CertificateSummaryList"][0]["CertificateArn"]
+    balancer = elb.create_load_balancer(Name="tls")["LoadBalancers"][0]["LoadBalancerArn"]
+    old = listen(8441)
+    fourth.run_cais("m1", "settings", "set", "smtp=smtp://127.0.0.1:1")
+    assert "it gets the setting smtp-insecure=on" in doctor()
+
+    upgrades.stop(fourth, "m1")
+    fourth.start("m1")
+    harness.wait_until("the setting is in use", lambda: "because smtp-insecure is on" in doctor())
+    assert (policy_of(old), policy_of(listen(8442))) == ("ELBSecurityPolicy-2016-08", TLS_1_2)
+    terminal = advice.Terminal(fourth.path / "m1", f"http://{fourth.api('m1')}")
+    terminal.watch("doctor")
+    terminal.follow("Run `aws elbv2 modify-listener --listener-arn %s --ssl-policy %s`.", naming="/tls/")
+    assert policy_of(old) == TLS_1_2
+    terminal.follow("Run `aws rds reboot-db-instance --db-instance-identifier %s`.", naming="shop")
+    harness.wait_until("it gets a certificate", lambda: "DB instance shop: it has no certificate" not in doctor())
 
 
 def test_deleted_services_and_clusters_are_purged_after_30_days(fourth):

@@ -28,7 +28,7 @@ def site(tmp_path):
         made.proxy = stack.enter_context(outside.Proxy(tmp_path, f"{made.host('m1')} api.test"))
         made.web = stack.enter_context(outside.Nginx(tmp_path, "return 200 '{}';"))
         made.https, made.http = f"https://{NAME}:{made.web.port}", f"http://{NAME}:{made.web.plain_port}"
-        made.mail = stack.enter_context(serving(Relay()))
+        made.mail = stack.enter_context(serving(Relay(tmp_path / "nginx")))
         stack.callback(made.mail.shutdown)
         yield made
 
@@ -65,7 +65,7 @@ def test_a_manager_and_a_command_use_the_proxy(site):
         site.bootstrap("m1", "a", "--outgoing-proxy", site.proxy.url, "--api-names", "api.test", "--notify", f"{NAME},127.0.0.1",
                        "--oidc-issuers", f"{site.https}/issuer", "--oidc-authority", authority,
                        "--prometheus", f"{site.http}/write", "--metrics-every-ms", 1000, "--registry", site.http,
-                       "--smtp", f"smtp://{NAME}:{site.mail.server_address[1]}", "--smtp-from", "cais@example.test",
+                       "--smtp", f"smtp://{NAME}:{site.mail.server_address[1]}", "--smtp-from", "cais@example.test", "--smtp-authority", authority,
                        "--acme-server", f"https://{NAME}:{port}/dir", "--acme-authority", authority)
         site.leader()
         acm, ecr, sns = (site.client("m1", service=name) for name in ("acm", "ecr", "sns"))

@@ -1,11 +1,13 @@
 """SNS topics: receivers on loopback are subscribed, confirm, and receive what is published."""
 import base64
+import contextlib
 import email
 import http.server
 import json
 import os
 import re
 import socketserver
+import ssl
 import subprocess
 import threading
 import urllib.request
@@ -19,12 +21,14 @@ EACH_SECOND = json.dumps({"healthyRetryPolicy": {"minDelayTarget": 1, "maxDelayT
 
 
 class Relay(socketserver.ThreadingTCPServer):
-    """A mail server that stores what it receives."""
+    """A mail server that stores what it receives. With the path of an outside.certificate(), it offers STARTTLS."""
     daemon_threads = True
 
-    def __init__(self):
+    def __init__(self, certificate=None):
         super().__init__(("127.0.0.1", 0), Talk)
-        self.mails = []
+        self.mails, self.commands, self.tls = [], [], certificate and ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        if certificate:
+            self.tls.load_cert_chain(f"{certificate}.pem", f"{certificate}.key")
 
 
 class Talk(socketserver.StreamRequestHandler):
@@ -33,9 +37,26 @@ class Talk(socketserver.StreamRequestHandler):
 
     def handle(self):
         self.reply("220 relay")
+        with contextlib.suppress(OSError):
+            self.converse()
+
+    def converse(self):
         recipients = []
         while line := self.rfile.readline().decode().strip():
             command = line[:4].upper()
+            self.server.commands.append(command)
+            if command == "EHLO":
+                self.reply("250-relay\r\n250-AUTH PLAIN" + "\r\n250-STARTTLS" * bool(self.server.tls))
+            if command == "STAR":
+                self.reply("220 go on")
+                with self.server.tls.wrap_socket(self.request, server_side=True) as self.request:
+                    self.setup()
+                    return self.converse()
+            if command == "AUTH":
+                self.reply("334 ")
+                self.rfile.readline()
+                self.reply("235 welcome")
+                continue
             if command == "RCPT":
                 recipients.append(re.search("<(.*)>", line)[1])
             if command == "DATA":

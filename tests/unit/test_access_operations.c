@@ -295,7 +295,7 @@ static const struct key_row {
     {"elasticloadbalancing:Scheme", "internet-facing", "CreateLoadBalancer", NULL},
     {"elasticloadbalancing:SecurityGroup", "$firewall", "CreateLoadBalancer SetSecurityGroups",
      NULL},
-    {"elasticloadbalancing:SecurityPolicy", "ELBSecurityPolicy-2016-08", "CreateListener",
+    {"elasticloadbalancing:SecurityPolicy", "ELBSecurityPolicy-TLS13-1-2-2021-06", "CreateListener",
      "{'protocol':'HTTPS','certificates':[{'certificate_arn':'$certificate'}]}"},
     {"elasticloadbalancing:SecurityPolicy", "ELBSecurityPolicy-TLS13-1-2-2021-06", "ModifyListener",
      "{'protocol':null,'ssl_policy':'ELBSecurityPolicy-TLS13-1-2-2021-06'}"},

@@ -231,7 +231,7 @@ TEST(a_listener_has_certificates_for_several_names)
     assert_second_page("DescribeListenerCertificates", "ListenerArn", listener, "Certificates");
     json = balancing_ok("DescribeListeners", "{'ListenerArns':['%s']}", listener);
     ck_assert_uint_eq(count_at(json, "Listeners.0.Certificates"), 1);
-    ck_assert_text(json, "Listeners.0.SslPolicy", "ELBSecurityPolicy-2016-08");
+    ck_assert_text(json, "Listeners.0.SslPolicy", "ELBSecurityPolicy-TLS13-1-2-2021-06");
     json_decref(json);
     ck_assert_refuses("RemoveListenerCertificates", "OperationNotPermitted", "default certificate",
                       "{'ListenerArn':'%s','Certificates':[{'CertificateArn':'" CERTIFICATE "a'}]}",

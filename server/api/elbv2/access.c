@@ -9,7 +9,6 @@
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
-#include "server/model/balancing/ssl_policies.h"
 
 #define SERVICE "elasticloadbalancing"
 
@@ -150,9 +149,9 @@ static void put_security_policy(struct access *access)
         access->request->descriptor == &elbv2__create_listener_request__descriptor &&
         (text_same(protocol, "HTTPS") || text_same(protocol, "TLS"));
 
-    access_key(
-        access, &access->request_keys, SERVICE ":SecurityPolicy",
-        text_or(access_member(access, "ssl_policy"), gets_default ? SSL_POLICY_DEFAULT : NULL));
+    access_key(access, &access->request_keys, SERVICE ":SecurityPolicy",
+               text_or(access_member(access, "ssl_policy"),
+                       gets_default ? listener_default_policy(access->settings) : NULL));
 }
 
 int access_balancing(struct access *access)

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "server/api/elbv2/tables_write.h"
+#include "server/migrations/state/levels.h"
+#include "server/model/balancing/ssl_policies.h"
 #include "storage/record.h"
 
 const struct record_table load_balancer_table = {TABLE_LOAD_BALANCER,
@@ -77,6 +79,12 @@ int table_target_group_by_parsed_arn(struct txn *txn, const struct balancing_arn
 }
 
 /* ---- listeners */
+
+const char *listener_default_policy(const State__Settings *settings)
+{
+    return settings_are_before(settings, LEVEL_VERIFIED_TLS) ? SSL_POLICY_AWS_DEFAULT
+                                                             : SSL_POLICY_DEFAULT;
+}
 
 struct scan scan_listeners(struct txn *txn, uint64_t balancer_seq)
 {

@@ -26,6 +26,9 @@ int table_target_group_by_arn(struct txn *txn, const char *arn, State__TargetGro
 int table_target_group_by_parsed_arn(struct txn *txn, const struct balancing_arn *arn,
                                      State__TargetGroup **out);
 
+/* Return the security policy of an HTTPS or TLS listener that names none. */
+const char *listener_default_policy(const State__Settings *settings);
+
 struct scan scan_listeners(struct txn *txn, uint64_t balancer_seq);
 /* Find the listener with this ARN, or the one that holds the rule with this ARN, and its load
  * balancer. */

@@ -1,5 +1,6 @@
 #include "server/manager/outgoing/sender.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -187,6 +188,39 @@ static void set_probe(struct transfer *transfer, const struct sender_probe *prob
     curl->easy_setopt(transfer->easy, CURLOPT_SSL_VERIFYHOST, 0L);
 }
 
+static bool is_loopback(const char *host)
+{
+    struct in_addr address;
+
+    if (inet_pton(AF_INET, host, &address) == 1)
+        return ntohl(address.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+    return text_equals(host, "localhost") || text_equals(host, "::1");
+}
+
+/* Whoever could forge a certificate could also hide the offer of STARTTLS. So only a server on this
+ * machine may go without TLS, and none gets a login that way. */
+static void secure_mail(struct transfer *transfer, const char *url)
+{
+    const struct sender_config *config = &transfer->sender->config;
+    const struct curl_library *curl = transfer->sender->curl;
+    const struct url_target server = url_target_of(url);
+    bool is_local = !*transfer->proxy && is_loopback(server.host);
+    bool needs_tls = config->smtp_login || !(config->smtp_insecure || is_local);
+    CURL *easy = transfer->easy;
+
+    curl->easy_setopt(easy, CURLOPT_USE_SSL, (long)(needs_tls ? CURLUSESSL_ALL : CURLUSESSL_TRY));
+    if (config->smtp_authority) {
+        curl->easy_setopt(easy, CURLOPT_CAINFO, config->smtp_authority);
+        curl->easy_setopt(easy, CURLOPT_CAPATH, NULL);
+    }
+    if (config->smtp_login) {
+        curl->easy_setopt(easy, CURLOPT_USERPWD, config->smtp_login);
+    } else if (config->smtp_insecure) {
+        curl->easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
+        curl->easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
+    }
+}
+
 static void set_mail(struct transfer *transfer, const struct sender_message *message)
 {
     const struct sender_config *config = &transfer->sender->config;
@@ -204,16 +238,7 @@ static void set_mail(struct transfer *transfer, const struct sender_message *mes
     curl->easy_setopt(easy, CURLOPT_UPLOAD, 1L);
     curl->easy_setopt(easy, CURLOPT_READFUNCTION, read_mail);
     curl->easy_setopt(easy, CURLOPT_READDATA, transfer);
-    curl->easy_setopt(easy, CURLOPT_USE_SSL,
-                      (long)(config->smtp_login ? CURLUSESSL_ALL : CURLUSESSL_TRY));
-    if (config->smtp_login)
-        curl->easy_setopt(easy, CURLOPT_USERPWD, config->smtp_login);
-    else if (config->smtp && text_starts_with(config->smtp, "smtp://")) {
-        /* Opportunistic TLS, as between mail servers: the alternative is plaintext, so the
-         * certificate is not verified. */
-        curl->easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
-        curl->easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
-    }
+    secure_mail(transfer, url);
 }
 
 static struct transfer *transfer_new(struct sender *sender)

@@ -21,6 +21,8 @@ struct sender_config {
     const char *smtp;              /* The mail relay's URL, or NULL. */
     const char *smtp_login;        /* USER:PASSWORD for the relay, or NULL. */
     const char *smtp_from;
+    const char *smtp_authority; /* A file with the only CAs to verify the relay with, or NULL. */
+    bool smtp_insecure;         /* Accept any certificate, or no TLS. Never with a login. */
 };
 
 /* The caller frees *out. If libcurl is not installed, log that and return -ELIBACC. */

@@ -7,6 +7,7 @@
 #include "server/api/operator/doctor/api.h"
 #include "server/api/operator/doctor/upgrade.h"
 #include "server/migrations/state/unchecked_services.h"
+#include "server/migrations/state/unverified_mail.h"
 #include "server/model/task/database_tags.h"
 #include "server/services/rds/api/tables.h"
 
@@ -88,5 +89,9 @@ const struct upgrade_change upgrade_changes[] = {
      "execution role allows that",
      "If that use is intended, give it an execution role with rds:ModifyDBInstance. Otherwise "
      "delete it, and change the master password (docs/reference/rds.md)."},
+    {LEVEL_VERIFIED_TLS, find_unverified_mail,
+     "it gets the setting smtp-insecure=on, so that email continues without verifying the server",
+     "To verify the server instead, set smtp-authority now, or unset smtp-insecure after the "
+     "upgrade (docs/reference/notifications.md)."},
     {0},
 };

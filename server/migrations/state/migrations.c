@@ -7,6 +7,7 @@
 #include "server/api/state/tables_write.h"
 #include "server/base/endian.h"
 #include "server/migrations/state/steps.h"
+#include "server/migrations/state/unverified_mail.h"
 
 enum { RECORDS_PER_COMMAND = 100 };
 
@@ -32,6 +33,7 @@ static const struct step {
     {LEVEL_UNMARKED_RECORDS, .run = tag_classless_db_instances},
     {LEVEL_UNMARKED_RECORDS, .table = &ecs_service_table, .convert = migrate_service},
     {LEVEL_UNMARKED_RECORDS, .table = &cluster_table, .convert = migrate_cluster},
+    {LEVEL_VERIFIED_TLS, .run = keep_unverified_mail},
 };
 
 enum { STEP_COUNT = sizeof steps / sizeof *steps };

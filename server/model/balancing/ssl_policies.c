@@ -51,8 +51,8 @@
 
 /* AWS's TLS-1-0-2015-04 also has DES-CBC3-SHA, which OpenSSL is built without. */
 const struct ssl_policy ssl_policies[] = {
-    {SSL_POLICY_DEFAULT, OLD_1_0, ALL_CIPHERS, NULL},
-    {NAME("TLS13-1-2-2021-06"), FROM_1_2, TLS13_CIPHERS " " FS_GCM_CBC, NULL},
+    {SSL_POLICY_AWS_DEFAULT, OLD_1_0, ALL_CIPHERS, NULL},
+    {SSL_POLICY_DEFAULT, FROM_1_2, TLS13_CIPHERS " " FS_GCM_CBC, NULL},
     {NAME("TLS13-1-2-Res-2021-06"), FROM_1_2, TLS13_CIPHERS " " FS_GCM, NULL},
     {NAME("TLS13-1-2-Ext1-2021-06"), FROM_1_2, TLS13_CIPHERS " " TLS12_CIPHERS, NULL},
     {NAME("TLS13-1-2-Ext2-2021-06"), FROM_1_2, TLS13_CIPHERS " " ALL_CIPHERS, NULL},
@@ -115,4 +115,9 @@ const struct ssl_policy *ssl_policy_named(const char *name)
         if (strcmp(ssl_policies[i].name, name) == 0)
             return &ssl_policies[i];
     return NULL;
+}
+
+bool ssl_policy_is_obsolete(const struct ssl_policy *policy)
+{
+    return strstr(policy->protocols, OLD_1_1) != NULL;
 }

@@ -5,9 +5,11 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 
-#define SSL_POLICY_DEFAULT "ELBSecurityPolicy-2016-08" /* The API's default. */
+#define SSL_POLICY_DEFAULT     "ELBSecurityPolicy-TLS13-1-2-2021-06"
+#define SSL_POLICY_AWS_DEFAULT "ELBSecurityPolicy-2016-08" /* It accepts TLS 1.0, and not 1.3. */
 
 struct ssl_policy {
     const char *name;
@@ -21,3 +23,6 @@ extern const size_t ssl_policy_count;
 
 /* Returns NULL if there is no such policy. */
 const struct ssl_policy *ssl_policy_named(const char *name);
+
+/* Return whether the policy accepts a version of TLS before 1.2. */
+bool ssl_policy_is_obsolete(const struct ssl_policy *policy);

@@ -4,7 +4,6 @@
 #include "proto/codec/message.h"
 #include "server/api/elbv2/apply.h"
 #include "server/api/elbv2/nodes.h"
-#include "server/model/balancing/ssl_policies.h"
 
 /* ---- settings */
 
@@ -24,7 +23,7 @@ static void drop_alpn(Elbv2__CreateListenerRequest *spec)
 
 /* Drop the TLS settings that the protocol does not use, for example after a change from HTTPS to
  * HTTP. */
-static void normalize_security(Elbv2__CreateListenerRequest *spec)
+static void normalize_security(const State__Settings *settings, Elbv2__CreateListenerRequest *spec)
 {
     if (spec->mutual_authentication) /* It can only be "off" or empty. */
         elbv2__mutual_authentication__free_unpacked(spec->mutual_authentication, NULL);
@@ -35,7 +34,7 @@ static void normalize_security(Elbv2__CreateListenerRequest *spec)
         drop_certificates(spec);
         message_set_text(&spec->ssl_policy, NULL);
     } else if (!spec->ssl_policy) {
-        spec->ssl_policy = mem_string(SSL_POLICY_DEFAULT);
+        spec->ssl_policy = mem_string(listener_default_policy(settings));
     }
 }
 
@@ -70,7 +69,7 @@ static int resolve_spec(struct apply *a, const State__LoadBalancer *balancer,
     if (r < 0)
         return err_up(r);
     message_set_text(&spec->load_balancer_arn, balancer_arn(settings, balancer));
-    normalize_security(spec);
+    normalize_security(settings, spec);
     if (word_is_among(spec->protocol, "HTTPS TLS") && spec->n_certificates == 0)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION,
                             "A certificate must be specified for %s listeners", spec->protocol);

@@ -22,6 +22,8 @@ const struct setting setting_catalog[] = {
     {.name = "notify-url"},
     {"smtp", .is_server = true},
     {"smtp-login", PART_FILE},
+    {"smtp-authority", PART_FILE},
+    {"smtp-insecure", "off", PART},
     {"smtp-from", "cais@localhost", PART},
     {"prometheus", .is_server = true},
     {"prometheus-token", PART_FILE},

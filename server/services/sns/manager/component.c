@@ -21,6 +21,8 @@ static struct notifications_config notifications_config(const struct manager_opt
     return (struct notifications_config){.allowed = options->notify,
                                          .smtp = options->smtp,
                                          .smtp_login = options->smtp_login,
+                                         .smtp_authority = options->smtp_authority,
+                                         .smtp_insecure = options->smtp_insecure,
                                          .smtp_from = options->smtp_from};
 }
 
@@ -124,6 +126,20 @@ static int inspect_subscriptions(const struct manager_options *options, struct t
     return err_up(r < 0 ? r : scan.error);
 }
 
+static int inspect_notifications(const struct manager_options *options, struct txn *txn,
+                                 Operator__Inspection *inspection)
+{
+    static const struct finding_kind kind = {
+        SEVERITY_PROBLEM, "exposure",
+        "Run `cais settings unset smtp-insecure`. If the mail server has a private CA, then name "
+        "that in smtp-authority (docs/reference/notifications.md)."};
+
+    if (options->smtp_insecure)
+        inspection_add(inspection, &kind, NULL,
+                       "it sends email without verifying the server, because smtp-insecure is on");
+    return err_up(inspect_subscriptions(options, txn, inspection));
+}
+
 const struct component sns_component = {
     .start = start_notifications,
     .settings = {"notify", "smtp", "https-only"},
@@ -132,5 +148,5 @@ const struct component sns_component = {
     .path = "/SimpleNotificationService-",
     .answer = serve_signing_certificate,
     .print_metrics = print_counts,
-    .inspect = inspect_subscriptions,
+    .inspect = inspect_notifications,
 };

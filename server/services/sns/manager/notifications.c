@@ -16,6 +16,7 @@
 #include "server/consensus/core/visibility.h"
 #include "server/manager/features/prometheus/exposition.h"
 #include "server/manager/outgoing/sender.h"
+#include "server/migrations/state/levels.h"
 #include "server/services/sns/api/api.h"
 #include "server/services/sns/api/attributes.h"
 #include "server/services/sns/api/verdicts.h"
@@ -54,7 +55,7 @@ struct notifications {
     char *signer;
 
     uint64_t scanned_ms, reported_ms, sender_ms, dropped;
-    struct log_quota given_up, failures;
+    struct log_quota given_up, retried, failures;
 };
 
 /* A delivery that the sender is working on. */
@@ -117,6 +118,18 @@ static void log_given_up(struct notifications *notifications, const struct sent 
                     (unsigned long long)suppressed);
 }
 
+static void log_retried(struct notifications *notifications, const struct sent *sent,
+                        uint64_t now_ms)
+{
+    const struct delivery *delivery = sent->context;
+    uint64_t suppressed;
+
+    if (log_quota_admits(&notifications->retried, now_ms, &suppressed))
+        log_warning("notification.retried topic=%s subscription=%s error=\"%s\" unsaid=%llu",
+                    delivery->topic, delivery->subscription, sent->error,
+                    (unsigned long long)suppressed);
+}
+
 static void handle_result(struct notifications *notifications, const struct sent *sent,
                           uint64_t now_ms)
 {
@@ -133,17 +146,33 @@ static void handle_result(struct notifications *notifications, const struct sent
         counts->delivered++;
     } else {
         counts->retried++;
+        log_retried(notifications, sent, now_ms);
     }
 }
 
 /* ---- sending */
 
+static bool may_be_insecure(const struct notifications_config *config)
+{
+    return config->smtp && text_starts_with(config->smtp, "smtp://") && !config->smtp_login &&
+           !config->smtp_authority;
+}
+
+/* Until the level has risen, the migration has not set smtp-insecure for a relay that needs it. */
+static bool is_insecure(const struct notifications *notifications)
+{
+    return notifications->config.smtp_insecure ||
+           (may_be_insecure(&notifications->config) && notifications->settings &&
+            settings_are_before(notifications->settings, LEVEL_VERIFIED_TLS));
+}
+
 /* libcurl is loaded with the first message. */
 static bool has_sender(struct notifications *notifications, uint64_t now_ms)
 {
     const struct notifications_config *config = &notifications->config;
-    const struct sender_config own = {notifications->allowed, config->smtp, notifications->login,
-                                      notifications->from};
+    const struct sender_config own = {notifications->allowed, config->smtp,
+                                      notifications->login,   notifications->from,
+                                      config->smtp_authority, is_insecure(notifications)};
 
     if (notifications->sender || now_ms < notifications->sender_ms)
         return notifications->sender != NULL;
@@ -426,6 +455,11 @@ static char *check(const struct notifications_config *config)
             "--smtp must be a URL, such as smtp://10.0.0.7:25 or smtps://mail.example");
     if (config->smtp_login && !config->smtp)
         return mem_string("--smtp-login requires --smtp");
+    if (config->smtp_authority && !config->smtp)
+        return mem_string("--smtp-authority requires --smtp");
+    if (config->smtp_insecure && !may_be_insecure(config))
+        return mem_string("--smtp-insecure requires --smtp smtp://..., without --smtp-login or "
+                          "--smtp-authority: unset it");
     if (config->smtp_from &&
         (!strchr(config->smtp_from, '@') || strpbrk(config->smtp_from, " <>\r\n")))
         return mem_string("--smtp-from must be an address, such as cais@example.com");

@@ -28,11 +28,13 @@ struct notification_counts {
 /* `url` is copied. The other pointers are borrowed until the controller is freed. */
 struct notifications_config {
     struct notification_counts *counts;
-    const char *allowed;    /* --notify. If NULL, only the mail relay is contacted. */
-    const char *url;        /* The API's public URL. */
-    const char *smtp;       /* The mail relay's URL, such as smtp://10.0.0.7:25; or NULL. */
-    const char *smtp_login; /* A file with USER:PASSWORD for the relay, or NULL. */
-    const char *smtp_from;  /* The sender address for emails. */
+    const char *allowed;        /* --notify. If NULL, only the mail relay is contacted. */
+    const char *url;            /* The API's public URL. */
+    const char *smtp;           /* The mail relay's URL, such as smtp://10.0.0.7:25; or NULL. */
+    const char *smtp_login;     /* A file with USER:PASSWORD for the relay, or NULL. */
+    const char *smtp_from;      /* The sender address for emails. */
+    const char *smtp_authority; /* A file with the CAs to verify the relay with, or NULL. */
+    bool smtp_insecure;         /* Accept any certificate, or no TLS. */
     uint16_t ports[NOTIFICATIONS_PORTS]; /* This manager's own ports. */
 };
 
