@@ -47,6 +47,7 @@ def sending(cluster, host, has_tls, settings):
     (LOCAL, True, [], "self-signed certificate"),
     (LOCAL, True, ["smtp-login"], "self-signed certificate"),
     (LOCAL, False, ["smtp-login"], "STARTTLS not supported"),
+    (f"ann:secret@{LOCAL}", False, [], "STARTTLS not supported"),
     (REMOTE, False, [], "STARTTLS not supported"),
     (REMOTE, True, ["smtp-authority"], "subject name")])
 def test_an_unverified_server_gets_nothing(cluster, host, has_tls, settings, error):

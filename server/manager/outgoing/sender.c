@@ -205,7 +205,8 @@ static void secure_mail(struct transfer *transfer, const char *url)
     const struct curl_library *curl = transfer->sender->curl;
     const struct url_target server = url_target_of(url);
     bool is_local = !*transfer->proxy && is_loopback(server.host);
-    bool needs_tls = config->smtp_login || !(config->smtp_insecure || is_local);
+    bool has_login = config->smtp_login || strchr(url, '@');
+    bool needs_tls = has_login || !(config->smtp_insecure || is_local);
     CURL *easy = transfer->easy;
 
     curl->easy_setopt(easy, CURLOPT_USE_SSL, (long)(needs_tls ? CURLUSESSL_ALL : CURLUSESSL_TRY));
@@ -213,9 +214,9 @@ static void secure_mail(struct transfer *transfer, const char *url)
         curl->easy_setopt(easy, CURLOPT_CAINFO, config->smtp_authority);
         curl->easy_setopt(easy, CURLOPT_CAPATH, NULL);
     }
-    if (config->smtp_login) {
+    if (config->smtp_login)
         curl->easy_setopt(easy, CURLOPT_USERPWD, config->smtp_login);
-    } else if (config->smtp_insecure) {
+    if (config->smtp_insecure && !has_login) {
         curl->easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
         curl->easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
     }

@@ -9,7 +9,7 @@ static bool is_unverified(const Operator__StoredSettings *stored)
 {
     const Operator__StoredSetting *server = stored_settings_find(stored, "smtp");
 
-    return server && text_starts_with(server->value, "smtp://") &&
+    return server && text_starts_with(server->value, "smtp://") && !strchr(server->value, '@') &&
            !stored_settings_find(stored, "smtp-login") &&
            !stored_settings_find(stored, "smtp-authority") &&
            !stored_settings_find(stored, "smtp-insecure");

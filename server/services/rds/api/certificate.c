@@ -6,6 +6,7 @@
 #include "server/api/render.h"
 #include "server/base/hex.h"
 #include "server/base/text.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/doctor/findings.h"
 #include "server/model/task/secret.h"
 #include "server/services/rds/api/parts.h"
@@ -66,6 +67,9 @@ int db_inspect_certificates(const struct render *render, Operator__Inspection *i
     scope(text_free) char *authority_id = db_authority_id(render->settings);
     const Database__Instance *instance;
 
+    /* A reboot at an earlier level would not make the members verify each other. */
+    if (settings_are_before(render->settings, LEVEL_VERIFIED_TLS))
+        return 0;
     while (scan_next(&scan, &instance))
         if (instance->phase == DB_PHASE(SERVE))
             scan.error = inspect_instance(render->txn, instance, authority_id, inspection);

@@ -155,7 +155,7 @@ static void handle_result(struct notifications *notifications, const struct sent
 static bool may_be_insecure(const struct notifications_config *config)
 {
     return config->smtp && text_starts_with(config->smtp, "smtp://") && !config->smtp_login &&
-           !config->smtp_authority;
+           !strchr(config->smtp, '@') && !config->smtp_authority;
 }
 
 /* Until the level has risen, the migration has not set smtp-insecure for a relay that needs it. */
@@ -458,7 +458,7 @@ static char *check(const struct notifications_config *config)
     if (config->smtp_authority && !config->smtp)
         return mem_string("--smtp-authority requires --smtp");
     if (config->smtp_insecure && !may_be_insecure(config))
-        return mem_string("--smtp-insecure requires --smtp smtp://..., without --smtp-login or "
+        return mem_string("--smtp-insecure requires --smtp smtp://..., without a login or "
                           "--smtp-authority: unset it");
     if (config->smtp_from &&
         (!strchr(config->smtp_from, '@') || strpbrk(config->smtp_from, " <>\r\n")))
