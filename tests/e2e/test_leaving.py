@@ -44,6 +44,17 @@ def test_a_copy_that_started_empty_does_not_allow_removing_the_one_with_the_data
     refused = remove(cluster, "w11")
     assert refused.returncode == 1 and "w11 has its own version of the volume app" in refused.stderr
 
+    instance = next(each["id"] for each in cluster.listed_workers() if each["name"] == "w11")
+    with pytest.raises(cluster.ecs.exceptions.InvalidParameterException, match="w11 has its own version of the volume app.*force"):
+        cluster.ecs.deregister_container_instance(containerInstance=instance)
+    cluster.ecs.deregister_container_instance(containerInstance=instance, force=True)
+    assert "w11 is deregistered. Restart that worker" in cluster.volumes("show", "app").stdout
+    assert remove(cluster, instance).returncode == 1
+    cluster.kill_worker("w11")
+    cluster.start_workers("w11")
+    wait_until("its copy is back", lambda: "deregistered" not in cluster.volumes("show", "app").stdout)
+    cluster.wait_copies("app", w11="present", w12="present")
+
 
 @pytest.mark.parametrize("is_away", [False, True])
 def test_a_removed_worker_stops_its_tasks_and_keeps_only_its_volumes(cluster, is_away):

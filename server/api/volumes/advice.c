@@ -20,8 +20,9 @@ static const char *place_of(const Operator__VolumeCopy *copy)
  * caller frees the result. */
 static char *removal_of(const struct advice *advice, const Operator__VolumeCopy *copy)
 {
-    const char *worker =
-        text_equals(copy->worker_state, "removed") ? copy->worker_id : copy->worker;
+    const bool has_left = text_equals(copy->worker_state, "removed") ||
+                          text_equals(copy->worker_state, "deregistered");
+    const char *worker = has_left ? copy->worker_id : copy->worker;
 
     return mem_format("`cais volumes remove %s%s%s`", advice->name, worker ? " --worker " : "",
                       worker ? worker : "");
@@ -64,6 +65,11 @@ static void advise_on_usable(struct advice *advice, const Operator__VolumeCopy *
     if (text_equals(copy->worker_state, "lost"))
         TROUBLE(advice, "%s is lost. Start it again. If it is gone for good, %s.", place_of(copy),
                 recovery);
+    else if (text_equals(copy->worker_state, "deregistered"))
+        TROUBLE(advice,
+                "%s is deregistered. Restart that worker, and it joins again with this copy. If it "
+                "is gone for good, %s.",
+                place_of(copy), recovery);
     else if (text_equals(copy->worker_state, "removed"))
         TROUBLE(advice, "The copy is on %s, which has left the cluster. To go on, %s.",
                 place_of(copy), recovery);

@@ -67,8 +67,10 @@ static int describe_worker(struct txn *txn, uint64_t worker_seq, Operator__Volum
         r = table_worker_usage(txn, worker_seq, &usage);
     if (r < 0)
         return err_up(r);
-    if (r > 0 || worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
+    if (r > 0 || worker->removed_ms != 0)
         out->worker_state = mem_string("removed");
+    else if (worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
+        out->worker_state = mem_string("deregistered");
     else
         out->worker_state = mem_string(usage->connected ? "connected" : "lost");
     if (worker) {

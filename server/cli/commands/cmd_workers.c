@@ -8,6 +8,7 @@
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/flapping_text.h"
+#include "server/cli/machines/machines.h"
 #include "server/cli/operate.h"
 #include "server/cli/query_client.h"
 #include "server/cli/reply.h"
@@ -263,7 +264,7 @@ static int remove_main(int argc, char **argv)
     const struct flag flag = {"abandon-volumes", NULL, "Proceed even if it has a copy of a volume",
                               FLAG_AT(&abandons_volumes)};
     struct operate operate = {.own = &flag, .own_count = 1};
-    json_t *response = NULL;
+    json_t *response;
 
     operate_parse(argc, argv, OPERATE_JSON, "NAME",
                   "Remove a worker permanently. Its tasks are replaced immediately, and its "
@@ -272,9 +273,7 @@ static int remove_main(int argc, char **argv)
                   "disk, and can no longer be moved. The machine can join again with an empty "
                   "directory and a token. NAME may be the worker's ID.",
                   &operate);
-    if (left_behind_allows_removal(argv[0], &operate, operate.names[0], abandons_volumes))
-        response = operate_request(argv[0], &operate, "RemoveWorker",
-                                   json_pack("{s:s}", "name", operate.names[0]));
+    response = worker_remove(argv[0], &operate, operate.names[0], abandons_volumes);
     return operate_finish(&operate, response,
                           reply_text(json_object_get(response, "worker"), "name"), "is removed");
 }

@@ -5,9 +5,11 @@
 #include "proto/codec/message.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/cli/cli_command.h"
 #include "server/cli/machines/machines.h"
 #include "server/cli/query_client.h"
 #include "server/cli/reply.h"
+#include "server/migrations/state/agent_version.h"
 
 enum {
     DESCRIBE_MS = 15000, /* Longer than the leader waits for a worker. */
@@ -124,4 +126,22 @@ bool listed_node_is_named(const json_t *node, const char *name_or_id)
 {
     return text_equals(reply_text(node, "name"), name_or_id) ||
            text_equals(reply_text(node, "id"), name_or_id);
+}
+
+json_t *worker_remove(const char *program, const struct operate *operate, const char *name,
+                      bool abandons_volumes)
+{
+    json_t *response =
+        operate_request(program, operate, "RemoveWorker",
+                        json_pack("{s:s, s:b}", "name", name, "abandonVolumes", abandons_volumes));
+    const json_t *worker = json_object_get(response, "worker");
+    const char *release = reply_text(worker, "release");
+
+    if (version_is_before(release, AGENT_LEAVING_RELEASE))
+        cli_failed(program,
+                   "warning: %s runs Cais %s, which does not leave by itself. If its machine is "
+                   "on, its tasks keep running with their secrets: stop the worker and its tasks "
+                   "there, or restart the machine without the worker",
+                   reply_text(worker, "name"), release);
+    return response;
 }

@@ -60,3 +60,8 @@ struct readiness {
  * which the caller frees. */
 char *readiness_check(struct readiness *readiness);
 bool readiness_ignores(const struct readiness *readiness, const char *name);
+
+/* Remove a worker, given by name or id, and warn if it is too old to stop its tasks. Return the
+ * response, which the caller frees, or NULL after printing an error. */
+json_t *worker_remove(const char *program, const struct operate *operate, const char *name,
+                      bool abandons_volumes);

@@ -11,7 +11,6 @@
 #include "server/cli/cli_command.h"
 #include "server/cli/machines/machines.h"
 #include "server/cli/reply.h"
-#include "server/cli/volumes/left_behind.h"
 #include "server/system/shell_word.h"
 
 #define DEFAULT_PEER_PORT ":4512"
@@ -82,8 +81,7 @@ static bool add_if_dead(struct replacement *replacement, json_t *worker)
                            "a restore, use --gone",
                            reply_text(worker, "name"));
     json_array_append(replacement->workers, worker);
-    return left_behind_allows_removal(replacement->program, &replacement->operate,
-                                      reply_text(worker, "id"), replacement->abandons_volumes);
+    return true;
 }
 
 static bool find_workers_to_remove(struct replacement *replacement)
@@ -154,9 +152,11 @@ static bool add_commands(struct replacement *replacement)
 static bool remove_node(const struct replacement *replacement, const json_t *node)
 {
     const bool is_manager = node == replacement->manager;
-    json_auto_t *response = operate_request(
-        replacement->program, &replacement->operate, is_manager ? "RemoveManager" : "RemoveWorker",
-        json_pack("{s:s}", "name", reply_text(node, is_manager ? "name" : "id")));
+    json_auto_t *response =
+        is_manager ? operate_request(replacement->program, &replacement->operate, "RemoveManager",
+                                     json_pack("{s:s}", "name", reply_text(node, "name")))
+                   : worker_remove(replacement->program, &replacement->operate,
+                                   reply_text(node, "id"), replacement->abandons_volumes);
 
     if (response && !replacement->operate.json)
         printf("The %s %s is removed.\n", is_manager ? "manager" : "worker",
@@ -197,7 +197,8 @@ static void note_missing_managers(const struct replacement *replacement, const j
                  count, ENOUGH_MANAGERS, buffer_text(&flags));
 }
 
-/* Tokens are created first, so that a caller who may not create them removes nothing. */
+/* Tokens are created first, so that a caller who may not create them removes nothing. The
+ * manager goes last, so that it stays if a worker is refused for its volumes. */
 static bool replace(struct replacement *replacement, const json_t *managers)
 {
     if (!find_manager_to_remove(replacement, managers) || !find_workers_to_remove(replacement))
@@ -207,12 +208,13 @@ static bool replace(struct replacement *replacement, const json_t *managers)
                            "there is no dead worker or manager %s: a machine must be switched off "
                            "before it is replaced",
                            replacement->operate.names[0]);
-    if (!add_commands(replacement) ||
-        (replacement->manager && !remove_node(replacement, replacement->manager)))
+    if (!add_commands(replacement))
         return false;
     for (size_t i = 0; i < json_array_size(replacement->workers); i++)
         if (!remove_node(replacement, json_array_get(replacement->workers, i)))
             return false;
+    if (replacement->manager && !remove_node(replacement, replacement->manager))
+        return false;
     print_result(replacement);
     note_missing_managers(replacement, managers);
     return true;

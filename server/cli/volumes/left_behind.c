@@ -1,9 +1,6 @@
 #include "server/cli/volumes/left_behind.h"
 
-#include "server/api/volumes/advice.h"
-#include "server/base/mem.h"
 #include "server/base/text.h"
-#include "server/cli/cli_command.h"
 #include "server/cli/reply.h"
 #include "server/cli/volumes/volume_job.h"
 #include "server/cli/volumes/volume_print.h"
@@ -86,45 +83,6 @@ bool left_behind_move(const char *program, const struct operate *operate, const 
             return false;
     }
     return true;
-}
-
-/* Copies are not kept in sync, so another worker's copy does not have this one's data. */
-static void warn_of_copy(const char *program, const json_t *volume, const json_t *copy)
-{
-    const char *name = reply_text(volume, "name");
-    scope(text_free) char *argument = volume_argument(name, reply_text(volume, "cluster"));
-
-    cli_failed(program,
-               "warning: %s has %s of the volume %s, %s. Keep its disk, and see "
-               "`cais volumes show %s`",
-               copy_worker(copy),
-               reply_number(volume, "usableCount") == 1 ? "the only copy" : "its own version", name,
-               reply_text(volume, "backupSnapshot") ? "which has a backup" : "which has no backup",
-               argument);
-}
-
-bool left_behind_allows_removal(const char *program, const struct operate *operate,
-                                const char *worker, bool abandons_volumes)
-{
-    json_auto_t *volumes = volumes_fetch(abandons_volumes ? NULL : program, operate, NULL, NULL);
-    bool is_safe = volumes != NULL;
-    const json_t *volume;
-    size_t i;
-
-    json_array_foreach(volumes, i, volume)
-    {
-        const json_t *copy = copy_in(volume, (struct copy_place){"workerId", worker})
-                                 ?: copy_in(volume, (struct copy_place){"worker", worker});
-
-        if (copy) {
-            warn_of_copy(program, volume, copy);
-            is_safe = false;
-        }
-    }
-    return is_safe || abandons_volumes ||
-           !cli_failed(program, "nothing was changed: a removed worker can never return with its "
-                                "volumes. Move them first. If its disk is lost, use "
-                                "--abandon-volumes");
 }
 
 void left_behind_print_waits(const struct operate *operate, const char *zone, json_t *printed)

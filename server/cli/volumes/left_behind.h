@@ -1,5 +1,5 @@
 /*
- * The volumes on workers that are drained, evacuated or removed. Tasks move, but volumes do not.
+ * The volumes on workers that are drained or evacuated. Tasks move, but volumes do not.
  *
  * `volumes` is from volumes_fetch(), and may be NULL. It must be read before the change, since
  * that moves the tasks that show which volumes are in use.
@@ -24,12 +24,6 @@ size_t left_behind_print(FILE *to, const json_t *volumes, struct copy_place plac
  * (volume_job.h) to `results`. Return whether all have moved. */
 bool left_behind_move(const char *program, const struct operate *operate, const json_t *volumes,
                       struct copy_place place, json_t *results);
-
-/* Return whether a worker, given by name or id, may be removed. Warn on standard error of each
- * volume of which it has a copy. Unless those are to be abandoned, print an error and return false
- * if there is one, or if the volumes cannot be listed. */
-bool left_behind_allows_removal(const char *program, const struct operate *operate,
-                                const char *worker, bool abandons_volumes);
 
 /* Print what the tasks that are tied to a zone's workers wait for, except the sentences that are
  * keys of the object `printed`. Add the others to it. */

@@ -59,6 +59,8 @@ static const char *caveat_of(const json_t *copy)
 {
     if (reply_has_text(copy, "workerState", "lost"))
         return " (which is lost)";
+    if (reply_has_text(copy, "workerState", "deregistered"))
+        return " (which is deregistered)";
     if (reply_has_text(copy, "workerState", "removed"))
         return " (which has left the cluster)";
     if (json_is_true(json_object_get(copy, "startedEmpty")))
@@ -170,6 +172,8 @@ static void add_state(struct table *table, const json_t *copy, const json_t *job
         append_item(&words, text_or(copy, "state", "unknown"));
     if (reply_has_text(copy, "workerState", "lost"))
         append_item(&words, is_usable ? "WORKER LOST" : "worker lost");
+    if (reply_has_text(copy, "workerState", "deregistered"))
+        append_item(&words, is_usable ? "WORKER DEREGISTERED" : "worker deregistered");
     if (reply_has_text(copy, "workerState", "removed"))
         append_item(&words, is_usable ? "WORKER REMOVED" : "worker removed");
     if (job)

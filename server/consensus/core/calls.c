@@ -11,6 +11,7 @@
 
 #include "proto/limits/api.h"
 #include "server/api/operation.h"
+#include "server/api/volumes/departure.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/consensus/core/core_internal.h"
@@ -258,8 +259,10 @@ static int propose_call(struct core *core, struct call *call)
 {
     const struct operation *operation = call->operation;
     struct stamp stamp = {.time_ms = core->turn.wall_ms, .rng = &core->rng};
+    Command__Problem *problem = NULL;
     Command__Command *command;
     const char *full;
+    int r;
 
     if (operation->grows && core_lacks_space(core, &full)) {
         refuse(core, call, core_short_problem(full));
@@ -271,6 +274,11 @@ static int propose_call(struct core *core, struct call *call)
         return err_up(propose_volume_job(core, call));
     if (operation->kind == OPERATION_MANAGES)
         return err_up(manage_begin(&core->membership, call));
+    r = departure_check(core->turn.txn, call->request, &problem);
+    if (problem)
+        refuse(core, call, problem);
+    if (r < 0 || problem)
+        return err_up(r);
     command = command_build(operation, call->request, &stamp);
     propose_copy(core, command, call_applied, core)->call = call;
     command_release(command, call->request);

@@ -23,3 +23,9 @@ bool agent_archives(const char *version);
 /* The same for shared volumes in the file system pool. */
 #define AGENT_POOL_RELEASE "0.4.0"
 bool agent_pools_volumes(const char *version);
+
+/* The first release whose worker leaves when it is removed. */
+#define AGENT_LEAVING_RELEASE "0.5.0"
+
+/* The first release whose worker allows containers nothing of its machine by default. */
+#define AGENT_CONFINING_RELEASE "0.5.0"

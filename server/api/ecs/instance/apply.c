@@ -140,6 +140,17 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     return err_up(r);
 }
 
+int worker_find_to_remove(struct txn *txn, const char *name, State__Worker **out)
+{
+    struct name_search name_search = {.name = name, .inactive_too = true};
+    int r = table_workers_containing(txn, name, each_worker, &name_search);
+
+    free(name_search.connected_address);
+    if (r < 0)
+        return err_up(r);
+    return name_search.count == 1 ? table_worker(txn, name_search.seq, out) : TABLE_ABSENT;
+}
+
 /* Load a worker by name or id. A reinstalled machine has two records. Its name means
  * the connected one, except for a removal, where the operator more likely means the other. */
 static int load_by_name(struct apply *a, const char *name, bool is_removal, struct loaded **out)

@@ -14,6 +14,10 @@ int worker_reclaim(struct apply *a, struct loaded *loaded, uint64_t deadline_ms)
 /* The worker must not be INACTIVE. */
 int worker_deregister(struct apply *a, struct loaded *loaded);
 
+/* Get the worker that RemoveWorker means by this name or id. TABLE_ABSENT: there is none, or there
+ * are several. The caller frees *out. */
+int worker_find_to_remove(struct txn *txn, const char *name, State__Worker **out);
+
 /* Disconnect the worker, and declare all its tasks lost, even if their services would still wait.
  */
 int worker_lose_all(struct apply *a, struct loaded *worker, const char *reason);
