@@ -20,6 +20,7 @@
 #include "server/manager/features/audit/audit_record.h"
 #include "server/manager/features/audit/audit_trail.h"
 #include "server/manager/features/capacity/capacity_scaler.h"
+#include "server/manager/features/logs/log_copies.h"
 #include "server/manager/manager_internal.h"
 #include "server/manager/quarantine.h"
 #include "server/manager/retire.h"
@@ -76,6 +77,8 @@ static void publish_status(struct manager *manager)
                          status.leader != manager->logged_status.leader ||
                          status.ready != manager->logged_status.ready))
         rpc_server_notify(manager->rpc);
+    log_copies_enable(manager->logs, status.level >= LOG_COPIES_LEVEL &&
+                                         status.voters.members + status.standbys.members > 1);
     record_level(manager, &status);
     if (manager->audit_copier)
         audit_copier_enable(manager->audit_copier,

@@ -17,6 +17,7 @@
 #include "server/manager/features/balancing/address_reports.h"
 #include "server/manager/features/balancing/request_errors.h"
 #include "server/manager/features/cost/cost_answers.h"
+#include "server/manager/features/logs/log_copies.h"
 #include "server/manager/features/logs/log_service.h"
 #include "server/manager/features/metrics/metric_answers.h"
 #include "server/manager/features/metrics/metrics.h"
@@ -89,6 +90,7 @@ static int handle_query(void *context, const struct peer_query *query, struct bu
         {cost_answers, &cost},
         {forecast_query_handler, &forecast},
         {log_service_answer, manager->logs},
+        {log_copies_answer, manager->logs},
         {tallies_answer, manager->counters},
         {address_reports_answer, manager->address_reports},
         {request_errors_receive, manager->request_errors},
@@ -144,6 +146,7 @@ void manager_open_metrics(struct manager *manager)
 void manager_open_logs(struct manager *manager)
 {
     struct log_service_config config = {.manager_dir = manager->options.dir,
+                                        .zone = manager->startup.self.member.zone,
                                         .max_bytes = (uint64_t)manager->options.logs_mb << 20,
                                         .core = manager->core,
                                         .env = manager->store.env,

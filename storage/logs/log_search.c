@@ -270,6 +270,51 @@ void log_store_search(struct log_store *store, const struct log_search *search,
     chunk_lines_fini(&scan.chunk);
 }
 
+/* ---- reading in order */
+
+static bool find_next(struct log_store *store, struct log_position *position,
+                      struct chunk_location *out)
+{
+    const struct store_files *files = &store->files;
+    bool is_found = false;
+
+    pthread_mutex_lock(&store->lock);
+    for (size_t i = 0; i < files->chunk_count; i++) {
+        const struct chunk_location *chunk = &files->chunks[i];
+
+        if ((chunk->file > position->file ||
+             (chunk->file == position->file && chunk->at >= position->at)) &&
+            (!is_found || chunk->file < out->file)) {
+            *out = *chunk;
+            is_found = true;
+        }
+    }
+    *position = is_found ? (struct log_position){out->file, out->at}
+                         : (struct log_position){.file = (store->full ?: store->current)->number};
+    pthread_mutex_unlock(&store->lock);
+    return is_found;
+}
+
+bool log_store_read_next(struct log_store *store, struct log_position *position,
+                         uint64_t *out_group, struct chunk_lines *out)
+{
+    struct chunk_location location = {0};
+
+    for (; find_next(store, position, &location); position->at++) {
+        scope(buffer_fini) struct buffer body = {0};
+        int r = chunk_location_read(store->dir, &location, chunk_body_len(&location.head), &body);
+
+        if (r == 0)
+            r = chunk_read_lines(&location.head, buffer_bytes(&body), store->config.keys, out);
+        if (r == 0) {
+            *out_group = location.head.group;
+            return true;
+        }
+        count_damaged(store, r);
+    }
+    return false;
+}
+
 /* ---- streams */
 
 int log_store_read_streams(const struct log_store *store, const struct chunk_location *location,

@@ -7,12 +7,14 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "storage/files/file.h"
 
 enum {
     /* A small store has about this many files, so that the oldest is not all of it. */
     FILES_MIN = 4,
     /* An open file may grow to this multiple of memory_bytes before it is finished. */
     OVERFULL = 2,
+    LOSSES_BYTES = 16 << 20,
 };
 
 static struct keyring *sealing_keys(const struct log_store *store)
@@ -183,6 +185,28 @@ static void record_loss(struct log_store *store, const struct chunk_head *head)
     pthread_mutex_unlock(&store->lock);
 }
 
+/* Only the thread that finishes and expires changes the losses, so it reads them without the lock.
+ * A failure costs no more than a finding, and the next loss writes the file again. */
+static void save_losses(const struct log_store *store)
+{
+    scope(text_free) char *path = mem_format("%s/dropped", store->dir);
+
+    (void)file_replace(path,
+                       (struct bytes){store->losses, store->loss_count * sizeof *store->losses},
+                       0600, FILE_FDATASYNC);
+}
+
+static void load_losses(struct log_store *store)
+{
+    scope(text_free) char *path = mem_format("%s/dropped", store->dir);
+    scope(buffer_fini) struct buffer content = {0};
+
+    if (file_read(path, LOSSES_BYTES, &content) < 0 || content.len < sizeof *store->losses)
+        return;
+    store->loss_count = content.len / sizeof *store->losses;
+    store->losses = mem_copy(content.base, content.len);
+}
+
 static void enforce_size_limit(struct log_store *store, struct store_files *files)
 {
     scope(store_files_close) struct store_files before = {0};
@@ -201,6 +225,7 @@ static void enforce_size_limit(struct log_store *store, struct store_files *file
         else
             record_loss(store, &chunk->head);
     }
+    save_losses(store);
 }
 
 uint64_t log_store_dropped_until_ms(struct log_store *store, uint64_t group)
@@ -259,6 +284,22 @@ static bool is_expired(void *context, const struct chunk_head *head)
     return from_ms == UINT64_MAX || (head->lines > 0 && head->newest_ms < from_ms);
 }
 
+static void expire_losses(struct log_store *store, const struct expiry *expiry)
+{
+    const size_t before = store->loss_count;
+
+    for (size_t i = before; i-- > 0;) {
+        if (store->losses[i].newest_ms >=
+            expiry->keep_from_ms(expiry->context, store->losses[i].group))
+            continue;
+        pthread_mutex_lock(&store->lock);
+        store->losses[i] = store->losses[--store->loss_count];
+        pthread_mutex_unlock(&store->lock);
+    }
+    if (store->loss_count < before)
+        save_losses(store);
+}
+
 void log_store_expire(struct log_store *store,
                       uint64_t (*keep_from_ms)(void *context, uint64_t group), void *context)
 {
@@ -270,6 +311,7 @@ void log_store_expire(struct log_store *store,
     pthread_mutex_lock(&store->lock);
     swap_files(&store->files, &files);
     pthread_mutex_unlock(&store->lock);
+    expire_losses(store, &expiry);
 }
 
 void log_store_counts(struct log_store *store, struct log_store_counts *out)
@@ -329,6 +371,7 @@ int log_store_open(const struct log_store_config *config, struct log_store **out
     must_succeed(pthread_mutex_init(&store->lock, NULL));
     r = store_files_open(store->dir, &store->files, recover_file, store);
     if (r == 0) {
+        load_losses(store);
         enforce_size_limit(store, &store->files);
         find_deleted(store);
         r = open_file_create(store->dir, store->files.last + 1, &store->current);

@@ -19,6 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "storage/logs/chunk.h"
 #include "storage/logs/lines.h"
 #include "storage/logs/page.h"
 
@@ -75,6 +76,15 @@ void log_store_search(struct log_store *store, const struct log_search *search,
 void log_store_streams(struct log_store *store, uint64_t group, bool only_deleted,
                        struct log_batch *out);
 
+struct log_position {
+    uint64_t file, at;
+};
+
+/* Read the first intact chunk of the finished files at or after *position, and set that to its own.
+ * If there is none, return false, and move *position to the start of the next file. */
+bool log_store_read_next(struct log_store *store, struct log_position *position,
+                         uint64_t *out_group, struct chunk_lines *out);
+
 /* Remove expired lines. `keep_from_ms` returns the oldest time that a group retains, or UINT64_MAX
  * if the group no longer exists. */
 void log_store_expire(struct log_store *store,
@@ -89,7 +99,8 @@ struct log_store_counts {
 
 void log_store_counts(struct log_store *store, struct log_store_counts *out);
 
-/* Return the time of the group's newest line that was dropped since this store was opened, or 0. */
+/* Return the time of the group's newest line that was dropped, or 0. It is stored in
+ * DIR/dropped until that line would have expired. */
 uint64_t log_store_dropped_until_ms(struct log_store *store, uint64_t group);
 
 /* Return a snapshot of the groups' sizes. The caller frees the result. */

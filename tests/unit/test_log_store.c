@@ -370,6 +370,30 @@ TEST(a_flood_drops_only_its_own_group)
     ck_assert_uint_lt(log_store_dropped_until_ms(store, GROUP), 1000 + 2999);
 }
 
+static uint64_t keep_from_constant(void *from_ms, uint64_t group)
+{
+    (void)group;
+    return *(const uint64_t *)from_ms;
+}
+
+TEST(a_loss_is_known_after_a_restart_until_its_lines_would_have_expired)
+{
+    uint64_t dropped_ms;
+
+    log_store_close(store);
+    open_store(64 << 10, 4096);
+    append_many(0, 3000);
+    dropped_ms = log_store_dropped_until_ms(store, GROUP);
+    ck_assert_uint_gt(dropped_ms, 0);
+    for (uint64_t from_ms = dropped_ms; from_ms <= dropped_ms + 1; from_ms++) {
+        log_store_expire(store, keep_from_constant, &from_ms);
+        log_store_close(store);
+        open_store(1 << 30, 4096);
+        ck_assert_uint_eq(log_store_dropped_until_ms(store, GROUP),
+                          from_ms == dropped_ms ? dropped_ms : 0);
+    }
+}
+
 /* Write a file from hexadecimal digits, and reopen the store. */
 static void load_file(const char *name, const char *digits)
 {

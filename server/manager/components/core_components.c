@@ -9,6 +9,7 @@
 #include "server/manager/features/capacity/capacity_scaler.h"
 #include "server/manager/features/definition_cleanup/unused_definitions.h"
 #include "server/manager/features/dns/listener_probes.h"
+#include "server/manager/features/logs/log_copies.h"
 #include "server/manager/features/metrics/measure.h"
 #include "server/manager/features/metrics/measurer.h"
 #include "server/manager/features/metrics/metrics.h"
@@ -224,4 +225,11 @@ static int print_records(const struct api_config *config, const void *state, str
     return 0;
 }
 
-const struct component records_component = {.print_metrics = print_records};
+static char *start_records(struct component_start *start)
+{
+    if (start->manager->logs)
+        runner_add(start->runner, log_copier_new(start->manager->logs));
+    return NULL;
+}
+
+const struct component records_component = {.start = start_records, .print_metrics = print_records};

@@ -10,5 +10,5 @@ extern const struct component acm_component, backups_component, cloudwatch_compo
     volumes_component;
 /* Capacity, the cluster's settings, and the probes of load balancers' listeners. */
 extern const struct component cluster_component;
-/* The audit trail and the store of metrics. */
+/* The audit trail, and the stores of metrics and log lines. */
 extern const struct component records_component;

@@ -147,8 +147,8 @@ void controller_submit(struct controller *controller, const struct operation *op
     handle->submit(handle->core, &submission->call);
 }
 
-void controller_broadcast(struct controller *controller, ProtobufCMessage *request, uint64_t at_ms,
-                          submission_done *done, void *context)
+static void query_managers(struct controller *controller, ProtobufCMessage *request, uint64_t at_ms,
+                           bool is_broadcast, submission_done *done, void *context)
 {
     struct inquiries *inquiries = controller->host.inquiries;
     const struct operation *operation = operation_of_request(request->descriptor);
@@ -161,10 +161,22 @@ void controller_broadcast(struct controller *controller, ProtobufCMessage *reque
         (struct peer_query){operation ? operation->name : request->descriptor->short_name,
                             {submission->packed.base, submission->packed.len},
                             at_ms};
-    submission->inquiry.is_broadcast = true;
+    submission->inquiry.is_broadcast = is_broadcast;
     submission->inquiry.done = inquiry_done;
     if (!inquiries || !inquiries_submit(inquiries, &submission->inquiry))
         complete(submission);
+}
+
+void controller_broadcast(struct controller *controller, ProtobufCMessage *request, uint64_t at_ms,
+                          submission_done *done, void *context)
+{
+    query_managers(controller, request, at_ms, true, done, context);
+}
+
+void controller_inquire(struct controller *controller, ProtobufCMessage *request,
+                        submission_done *done)
+{
+    query_managers(controller, request, controller->wall_ms, false, done, NULL);
 }
 
 bool controller_call(struct controller *controller, const struct operation *operation,

@@ -119,6 +119,10 @@ void controller_submit(struct controller *controller, const struct operation *op
 void controller_broadcast(struct controller *controller, ProtobufCMessage *request, uint64_t at_ms,
                           submission_done *done, void *context);
 
+/* Like controller_broadcast(), but wait for all connected managers instead of a majority. */
+void controller_inquire(struct controller *controller, ProtobufCMessage *request,
+                        submission_done *done);
+
 /* Like controller_submit(), but borrows `request` and blocks.
  * Returns false if the call was dropped or refused, or its outcome is unknown. */
 bool controller_call(struct controller *controller, const struct operation *operation,

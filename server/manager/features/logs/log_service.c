@@ -69,18 +69,36 @@ static uint64_t retention_start_ms(void *context, uint64_t group)
 }
 
 /* Lines are appended only while this manager knows their group, so a missing group was deleted.
- * Without settings there is no state yet. */
-static void clean_up(struct log_service *service)
+ * Without settings there is no state yet. The caller frees out->items, also after a failure. */
+static int list_retentions(const struct log_service *service, struct retention_list *out)
 {
     scope(settings_record_free) State__Settings *settings = NULL;
     scope(txn_abort) struct txn *txn = NULL;
-    struct retention_list all = {.now_ms = core_loop_wall_ms()};
+    int r = read_stale(service->env, &txn);
 
-    if (read_stale(service->env, &txn) == 0 && table_settings(txn, &settings) == 0 &&
-        read_retentions(txn, &all) == 0) {
-        txn_abort(steal(txn));
+    *out = (struct retention_list){.now_ms = core_loop_wall_ms()};
+    if (r == 0)
+        r = table_settings(txn, &settings);
+    return r > 0 ? err_new(-ENOENT) : err_up(r < 0 ? r : read_retentions(txn, out));
+}
+
+int log_service_retention(const struct log_service *service, uint64_t group, uint64_t *out_ms)
+{
+    struct retention_list all;
+    int r = list_retentions(service, &all);
+
+    if (r == 0)
+        *out_ms = retention_start_ms(&all, group);
+    free(all.items);
+    return err_up(r);
+}
+
+static void clean_up(struct log_service *service)
+{
+    struct retention_list all;
+
+    if (list_retentions(service, &all) == 0)
         log_store_expire(service->store, retention_start_ms, &all);
-    }
     free(all.items);
 }
 
@@ -136,18 +154,22 @@ static time_t steady_s(void)
     return (time_t)(clock_steady_ms() / 1000);
 }
 
-/* Wait until `until_s` or, if `wake_when_full`, until the store is full. Return false if the
- * service is closing. */
-static bool sleep_until(struct log_service *service, time_t until_s, bool wake_when_full)
+/* Wait until `until_s` or, with `wakes_to_finish`, until the store is full or a finish is
+ * requested, which sets *finish_s to 0. Return false if the service is closing. */
+static bool sleep_until(struct log_service *service, time_t until_s, bool wakes_to_finish,
+                        time_t *finish_s)
 {
     const struct timespec until = {.tv_sec = until_s};
     bool is_running;
 
     pthread_mutex_lock(&service->lock);
-    while (!service->closing && !(wake_when_full && service->is_full) &&
+    while (!service->closing &&
+           !(wakes_to_finish && (service->is_full || service->should_finish)) &&
            pthread_cond_clockwait(&service->wake, &service->lock, CLOCK_MONOTONIC, &until) == 0)
         continue;
-    service->is_full = false;
+    if (service->should_finish)
+        *finish_s = 0;
+    service->should_finish = service->is_full = false;
     is_running = !service->closing;
     pthread_mutex_unlock(&service->lock);
     return is_running;
@@ -180,7 +202,7 @@ static void *maintenance_main(void *context)
             log_losses(service);
             cleanup_s = steady_s() + CLEANUP_S;
         }
-    } while (sleep_until(service, ok ? cleanup_s : steady_s() + RETRY_S, ok));
+    } while (sleep_until(service, ok ? cleanup_s : steady_s() + RETRY_S, ok, &finish_s));
     return NULL;
 }
 
@@ -197,6 +219,14 @@ int log_service_append(struct log_service *service, uint64_t group, const struct
         pthread_mutex_unlock(&service->lock);
     }
     return err_up(r);
+}
+
+void log_service_finish_soon(struct log_service *service)
+{
+    pthread_mutex_lock(&service->lock);
+    service->should_finish = true;
+    pthread_cond_signal(&service->wake);
+    pthread_mutex_unlock(&service->lock);
 }
 
 size_t log_service_free_bytes(struct log_service *service)
@@ -243,6 +273,8 @@ int log_service_open(const struct log_service_config *config, struct log_service
         return err_up(r);
     }
     service->core = config->core;
+    service->dir = steal(dir);
+    service->zone = mem_string(config->zone);
     service->writers = log_writers_new();
     *out = service;
     return 0;
@@ -262,6 +294,8 @@ void log_service_close(struct log_service *service)
     log_writers_free(service->writers);
     pthread_cond_destroy(&service->wake);
     pthread_mutex_destroy(&service->lock);
+    free(service->dir);
+    free(service->zone);
     free(service);
 }
 

@@ -18,6 +18,7 @@ struct log_service;
 
 struct log_service_config {
     const char *manager_dir;
+    const char *zone;
     uint64_t max_bytes; /* Disk space limit. */
     struct env *env;    /* The tables, which hold the groups. Borrowed until closed. */
     struct core *core;  /* Borrowed while queries are answered. */
