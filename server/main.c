@@ -10,6 +10,7 @@
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/lab/lab.h"
+#include "server/lab/offline.h"
 #include "server/manager/manager.h"
 #include "server/net/web/proxy.h"
 #include "server/setup/setup.h"
@@ -85,6 +86,7 @@ static const struct cli_command commands[] = {
     {"names", NULL, NULL, name_server_main},
     {"watchdog", NULL, NULL, watchdog_main},
     {"relay", NULL, NULL, udp_relay_main},
+    {OFFLINE_COMMAND, NULL, NULL, offline_main},
     {"sabotage", NULL, NULL, fault_process_main},
     {PREFETCH_COMMAND, NULL, NULL, prefetch_job_main},
     {STEP_COMMAND, NULL, NULL, steps_main},

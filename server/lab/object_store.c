@@ -8,6 +8,7 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/lab/clients/client_files.h"
+#include "server/lab/offline.h"
 #include "server/lab/on_demand.h"
 #include "server/system/log.h"
 #include "server/system/program_path.h"
@@ -43,6 +44,7 @@ struct object_store {
     char *program;
     struct on_demand *server;
     uint16_t ports[PORTS];
+    int reservations[SERVERS]; /* Sockets, or -1. */
 };
 
 /* ---- files */
@@ -54,8 +56,8 @@ static int write_file(const char *dir, const char *name, struct bytes content)
     return err_up(file_replace(path, content, 0600, FILE_NO_SYNC));
 }
 
-/* Every user can connect to the store's ports. So its servers accept only each other's certificate,
- * and objects only with a token. */
+/* Without a network of its own, every user can connect to the store's ports. So its servers
+ * accept only each other's certificate, and objects only with a token. */
 static int write_security(const char *dir, const char *secret)
 {
     scope(buffer_fini) struct buffer text = {0};
@@ -132,16 +134,36 @@ void object_store_clear(const char *dir)
 
 /* ---- the process */
 
-/* The umask protects its sockets in /tmp. */
+/* The umask protects its sockets in /tmp. Its status pages need no key, so it gets a network of its
+ * own if the kernel allows that. */
 static int spawn_store(const struct object_store *store, pid_t *out_pid)
 {
+    static const char script[] =
+        "umask 077; set -- \"$1\" " OFFLINE_COMMAND "; \"$@\" true || set --\n"
+        "exec \"$@\" \"$0\" -logtostderr=true server -options=options";
     scope(text_free) char *home = mem_format("HOME=%s/s3", store->dir);
-    const char *const argv[] = {"/bin/sh", "-c",
-                                "umask 077; exec \"$0\" -logtostderr=true server -options=options",
-                                store->program, NULL};
+    scope(text_free) char *self = mem_format("/proc/%d/exe", (int)getpid());
+    const char *const argv[] = {"/bin/sh", "-c", script, store->program, self, NULL};
     const char *const variables[] = {home, "TMPDIR=.", "WEED_MASTER_VOLUME_GROWTH_COPY_1=1", NULL};
 
     return err_up(on_demand_spawn(store->server, argv, variables, out_pid));
+}
+
+/* Its sockets in /tmp are named after its gRPC ports, so no other lab may find those free. The
+ * store can still listen on them. */
+static void reserve_ports(struct object_store *store)
+{
+    for (size_t i = 0; i < SERVERS; i++) {
+        const struct sockaddr_in at = {.sin_family = AF_INET,
+                                       .sin_port = htons(store->ports[SERVERS + i]),
+                                       .sin_addr = {htonl(INADDR_LOOPBACK)}};
+        const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+        file_close(store->reservations[i]);
+        store->reservations[i] = fd;
+        if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0)
+            (void)bind(fd, (const struct sockaddr *)&at, sizeof at);
+    }
 }
 
 static int start(void *owner, pid_t *out_pid)
@@ -150,8 +172,10 @@ static int start(void *owner, pid_t *out_pid)
     int r = on_demand_find_ports(store->ports, PORTS);
 
     object_store_clear(store->dir);
-    if (r == 0)
-        r = write_options(store);
+    if (r < 0)
+        return err_up(r);
+    reserve_ports(store);
+    r = write_options(store);
     if (r == 0)
         r = spawn_store(store, out_pid);
     if (r < 0)
@@ -191,6 +215,8 @@ int object_store_open(uv_loop_t *loop, const char *dir, struct object_store **ou
         return err_new(-ENOENT);
     store = mem_new(struct object_store);
     store->dir = dir;
+    for (size_t i = 0; i < SERVERS; i++)
+        store->reservations[i] = -1;
     r = setenv("CAIS_S3_KEYS", keys, 1) < 0 ? err_new(-errno) : write_keys(dir);
     if (r == 0)
         r = on_demand_open(
@@ -212,6 +238,8 @@ void object_store_close(struct object_store *store)
     on_demand_close(store->server);
     if (store->ports[0]) /* The lab's directory may be gone. */
         remove_sockets(store->ports);
+    for (size_t i = 0; i < SERVERS; i++)
+        file_close(store->reservations[i]);
     free(store->program);
     free(store);
 }

@@ -1,6 +1,7 @@
 """A lab starts its own S3 store on first use, and bucket settings take effect."""
 import concurrent.futures
 import contextlib
+import ctypes
 import http.client
 import io
 import json
@@ -50,8 +51,9 @@ def store(lab, s3):
     """A client of the store itself, with which a test can make it lose a setting."""
     s3.list_buckets()
     keys = dict(re.findall(r"(aws_\w+) = (\w+)", (lab.directory / "s3" / "keys").read_text()))
-    port = re.search(r"s3\.port=(\d+)", (lab.directory / "s3" / "options").read_text())[1]
-    return harness.session(**keys).client("s3", endpoint_url=f"http://127.0.0.1:{port}")
+    manager = re.findall(r"node.started .*\bm1\b.*pid=(\d+)", (lab.directory / "lab.log").read_text())[-1]
+    url = re.search(r"\bCAIS_S3=([^\0]+)", pathlib.Path(f"/proc/{manager}/environ").read_text())[1]
+    return harness.session(**keys).client("s3", endpoint_url=url)
 
 
 def store_pids(lab):
@@ -64,8 +66,20 @@ def test_the_stores_own_ports_give_no_access_to_objects(lab, s3):
     s3.put_object(Bucket="private", Key="file", Body=b"secret" * 100000)
     ports = {name: int(port) for name, port in re.findall(r"(\w+\.port[.a-z]*)=([1-9]\d*)", (lab.directory / "s3" / "options").read_text())}
 
+    for port in ports.values():
+        with pytest.raises(ConnectionRefusedError):
+            socket.create_connection(("127.0.0.1", port), harness.HANG_S)
+
+    def connect_in_its_network(port):
+        """As any user could, where the kernel allows the store no network of its own."""
+        with open(f"/proc/{store_pids(lab)[0]}/ns/net") as network:
+            assert ctypes.CDLL(None).setns(network.fileno(), 0) == 0
+        return socket.create_connection(("127.0.0.1", port), harness.HANG_S)
+
     def first_line(port, request):
-        with socket.create_connection(("127.0.0.1", port), harness.HANG_S) as connection, contextlib.suppress(ConnectionError):
+        with concurrent.futures.ThreadPoolExecutor(1) as thread:
+            connection = thread.submit(connect_in_its_network, port).result()
+        with connection, contextlib.suppress(ConnectionError):
             connection.sendall(request.encode())
             return connection.recv(12)
         return b""
@@ -107,7 +121,7 @@ def policy(*rows):
 def test_the_store_listens_only_on_loopback(lab, s3):
     s3.list_buckets()
     (pid,) = store_pids(lab)
-    sockets = subprocess.run(["ss", "-Hltunp"], check=True, capture_output=True, text=True).stdout.splitlines()
+    sockets = subprocess.run(["nsenter", "--net", "--target", str(pid), "ss", "-Hltunp"], check=True, capture_output=True, text=True).stdout.splitlines()
     assert {line.split()[4].rpartition(":")[0] for line in sockets if f"pid={pid}," in line} == {"127.0.0.1"}
 
 
