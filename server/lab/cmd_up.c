@@ -289,11 +289,10 @@ static int check_user(const struct up *up)
                       options->runtime);
 }
 
-/* A scenario's lab gets the relay only if its faults use it. */
+/* A lab needs the relay even without faults, to keep its tasks from AWS. */
 static void choose_relay(struct up *up)
 {
-    if (up->resumes || (up->is_quiet && !up->options.prefers_relay) || up->options.relay ||
-        is_given(up, "no-relay"))
+    if (up->resumes || up->options.relay || is_given(up, "no-relay"))
         return;
     up->options.relay = true;
     up->why_no_relay = layout_has_relay(&up->options) ? tap_check_support() : NULL;

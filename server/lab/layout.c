@@ -129,7 +129,7 @@ bool layout_has_containers(const struct layout_options *options)
 bool layout_has_relay(const struct layout_options *options)
 {
     return options->relay && options->workers + options->spare_workers > 0 &&
-           strcmp(options->runtime, "runc") != 0 && strcmp(options->runtime, "hollow") != 0;
+           strcmp(options->runtime, "hollow") != 0;
 }
 
 char *layout_problem(const struct layout_options *options)

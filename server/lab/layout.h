@@ -59,7 +59,6 @@ struct layout_options {
     /* Workers join one after the other. The scheduler breaks ties by that order, so every run of a
      * scenario gets the same placement. */
     bool joins_in_order;
-    bool prefers_relay; /* A scenario's lab gets the relay if this machine allows it. Not stored. */
     char latencies[512]; /* In the format of latencies.h, or "" for none. */
     bool preload_tasks; /* Preload the library for disk and clock faults into tasks (hardware.h). */
     bool disks;         /* Shared volumes are on disks of their own (disks_clocks/disks.h). */
@@ -118,7 +117,7 @@ char *layout_problem(const struct layout_options *options);
 /* Return whether tasks can be containers. */
 bool layout_has_containers(const struct layout_options *options);
 
-/* Return whether a relay was requested and tasks can be plain processes. */
+/* Return whether a relay was requested and tasks run programs. */
 bool layout_has_relay(const struct layout_options *options);
 
 /* Create the layout. The options must have passed layout_problem(). The caller frees the result. */

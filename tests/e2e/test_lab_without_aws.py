@@ -1,6 +1,7 @@
-"""A lab's containers cannot resolve AWS's names, and its `terraform` refuses a remote backend."""
+"""A lab's tasks cannot reach AWS, and its `terraform` refuses a remote backend."""
 import os
 import subprocess
+import sys
 
 import pytest
 
@@ -74,4 +75,65 @@ def test_a_container_cannot_resolve_the_names_of_aws(tmp_path):
             assert is_denied(ecs, names[:1], AWS_IGNORE_CONFIGURED_ENDPOINT_URLS="true") == [False]
         finally:
             lab.down()
+    on_a_machine_of_its_own(run_test)
+
+
+STAND_IN = """
+import http.server, subprocess, sys
+sys.stdin.readline()
+for command in "link set far up", "address add 192.0.2.2/24 dev far":
+    subprocess.run(["ip", *command.split()], check=True)
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        print(self.headers["Host"], flush=True)
+        self.send_response(200)
+        self.end_headers()
+http.server.socket.getfqdn = str
+server = http.server.ThreadingHTTPServer(("", 80), Handler)
+print("ready", flush=True)
+server.serve_forever()
+"""
+
+
+@pytest.mark.parametrize("runtime", ["process", "runc"])
+def test_a_task_without_the_labs_dns_cannot_call_aws(tmp_path, runtime):
+    """A server in another network namespace stands in for AWS and for the rest of the Internet."""
+    missing = harness.no_containers() or container_images.missing()
+    if missing:
+        pytest.skip(missing)
+    image = container_images.make_image(tmp_path / "image")
+    wget = "wget" if runtime == "runc" else "busybox wget"
+    kinds = {"process": ("bridge", {})} if runtime == "process" else {
+        "host": ("host", {}), "bridge": ("bridge", {"dnsServers": ["192.0.2.2"]})}
+
+    def run_task(ecs, name, mode, **more):
+        script = "; ".join(f"{wget} -q -O- --header 'Host: {name}.{domain}' http://192.0.2.2/" for domain in ("amazonaws.com", "example"))
+        ecs.register_task_definition(family="job", networkMode=mode, containerDefinitions=[
+            {"name": "main", "image": image, "memory": 32, "command": ["sh", "-c", script], **more}])
+        arn = wait_until("a start", lambda: ecs.run_task(taskDefinition="job")["tasks"])[0]["taskArn"]
+        task = wait_until("its end", lambda: next((t for t in ecs.describe_tasks(tasks=[arn])["tasks"] if t["lastStatus"] == "STOPPED"), None))
+        assert task["containers"][0].get("exitCode") == 0, task
+
+    def run_test():
+        assert not subprocess.check_output(["ip", "route", "show", "default"])
+        lab = harness.Lab(tmp_path / "lab")
+        with subprocess.Popen(["unshare", "--net", sys.executable, "-c", f"print(flush=True){STAND_IN}"], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, text=True) as server:
+            try:
+                server.stdout.readline()
+                for command in f"link add near type veth peer name far netns {server.pid}", "address add 192.0.2.1/24 dev near", "link set near up":
+                    subprocess.run(["ip", *command.split()], check=True)
+                print(file=server.stdin, flush=True)
+                assert server.stdout.readline() == "ready\n"
+                lab.up("--managers", "1", "--workers", "1", "--zones", "1", "--runtime", runtime, relay=True)
+                ecs = lab.client()
+                ecs.create_cluster()
+                for name, (mode, more) in kinds.items():
+                    run_task(ecs, name, mode, **more)
+                    assert server.stdout.readline() == f"{name}.example\n"
+                run_task(ecs, "allowed", mode, environment=[{"name": "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "value": "true"}], **more)
+                assert server.stdout.readline() == "allowed.amazonaws.com\n"
+            finally:
+                server.kill()
+                lab.down()
     on_a_machine_of_its_own(run_test)

@@ -33,7 +33,6 @@ struct fault_kind {
     const char *summary; /* A one-line description. */
     size_t own_size;     /* Size of fault.own. */
     bool preloads;       /* The kind affects tasks only with layout_options.preload_tasks. */
-    bool cuts_power;     /* The kind is silent for processes only with layout_options.relay. */
     enum fault_filters filters;
 
     /* For a name that is also a plain order (orders.h): returns whether the statement is this

@@ -279,7 +279,6 @@ static void read_power(struct reading *reading)
 {
     last_step(reading)->command = "kill";
     last_step(reading)->kills_tasks = true;
-    reading->scenario->layout->options.prefers_relay = true;
     read_target(reading);
 }
 
@@ -324,8 +323,6 @@ static void read_fault(struct reading *reading)
                   (fault->target_count > 0 && target_is_of_tasks(&fault->targets[0])));
     if (fault && fault->needs_relay && !reading->lab_is_running)
         reading->scenario->layout->options.relay = true;
-    if (fault && fault->kind->cuts_power)
-        reading->scenario->layout->options.prefers_relay = true;
     if (fault && fault->kind->preloads && !reading->lab_is_running)
         reading->scenario->layout->options.preload_tasks = true;
     if (fault && fault->target_count == 2) {
@@ -365,7 +362,6 @@ static void read_zone(struct reading *reading)
                       layout_find_zone(reading->scenario->layout, after_of, &zone) != 0;
 
     last_step(reading)->of_zone = true;
-    reading->scenario->layout->options.prefers_relay = true;
     if (is_service || words_peek(words, "leader")) {
         read_zone_of(reading);
     } else if (words_peek(words, "zone") ||

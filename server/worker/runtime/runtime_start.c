@@ -185,7 +185,7 @@ static int start_task(struct process_runtime *process, const struct spec_source 
     if (r < 0)
         return err_up(r);
     r = chown_work_dir(task->path, task->spec);
-    if (r == 0 && spec_source->in_lab && spec_source->runtime)
+    if (r == 0 && spec_source->in_lab)
         r = aws_names_forbid(task->path, task->spec);
     if (r < 0)
         return err_up(r);

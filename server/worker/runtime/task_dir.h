@@ -18,7 +18,7 @@
  *     CONTAINER.health.log  output of its health checks
  *     connect.cfg, connect.sock   files of its Service Connect proxy (connect_proxy.h)
  *     failing-names/        only during a lab's fault (failing_names.h)
- *     without-aws           only in a lab (aws_names.h)
+ *     without-aws*          only in a lab (aws_names.h)
  *     exec-SESSION.sock     socket of a `cais exec` command (exec_process.h)
  *     shim.sock             operators' requests to the supervisor of containers (control.h)
  *     shim.log              the supervisor's own messages, normally empty

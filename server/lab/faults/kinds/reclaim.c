@@ -179,7 +179,6 @@ const struct fault_kind fault_reclaim_spot = {
     .usage = "TARGET [notice 2s]",
     .summary = "workers get a Spot interruption notice, and then lose power",
     .own_size = sizeof(struct reclaim),
-    .cuts_power = true,
     .limitations = fault_power_limitations,
     .read = read_reclaim,
     .begin = begin,

@@ -232,10 +232,10 @@ static void read_latencies(struct fault *fault, struct words *words, const struc
 
 char *fault_traffic_limitations(const struct layout_options *options)
 {
-    if (layout_has_relay(options))
-        return mem_string("UDP traffic of plain processes");
     if (strcmp(options->runtime, "runc") == 0 || strcmp(options->runtime, "hollow") == 0)
         return NULL;
+    if (layout_has_relay(options))
+        return mem_string("UDP traffic of plain processes");
     return mem_string("tasks that are plain processes, unless the lab is started with --relay");
 }
 

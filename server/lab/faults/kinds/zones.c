@@ -111,7 +111,6 @@ const struct fault_kind fault_two_zones = {
     .name = "two-zones",
     .usage = "[but ZONE]",
     .summary = "two zones lose power, and with them the managers' majority",
-    .cuts_power = true,
     .lacks = lacks_zones,
     .limitations = fault_power_limitations,
     .read = read_two_zones,

@@ -15,6 +15,7 @@
 #include "server/lab/launch.h"
 #include "server/system/procfs.h"
 #include "server/worker/balancer/haproxy/proxy.h"
+#include "server/worker/network/names/aws_names.h"
 #include "server/worker/runtime/task_dir.h"
 #include "storage/files/file.h"
 
@@ -129,6 +130,11 @@ static void find_peer(const struct callers *callers, size_t node, struct caller 
         owner = haproxy_master(owner, worker_dir);
     if (proc_identify(owner ? owner : caller->process, &caller->owner) < 0)
         caller->owner = (struct proc){0};
+    if (caller->peer.kind == TRAFFIC_PEER_TASK) {
+        scope(text_free) char *task_dir = task_dir_path(worker_dir, caller->peer.id);
+
+        caller->is_kept_from_aws = aws_names_needs_relay(task_dir);
+    }
 }
 
 /* Return whether the cached process is still alive and has this thread. */

@@ -15,6 +15,7 @@ struct caller {
     pid_t process;
     int pidfd;
     struct traffic_peer peer; /* TRAFFIC_PEER_NODE means the agent or one of its helpers. */
+    bool is_kept_from_aws;    /* Its task must not reach AWS, and DNS does not see to that. */
     struct proc owner; /* The ancestor that identified the caller, such as a task's supervisor. */
 };
 

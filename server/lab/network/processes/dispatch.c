@@ -21,7 +21,12 @@
 #include "server/system/log.h"
 #include "storage/files/file.h"
 
-enum { SWEEP_MS = 2000 };
+enum {
+    SWEEP_MS = 2000,
+    AWS_HTTP_PORT = 80,
+    AWS_HTTPS_PORT = 443,
+    LINK_LOCAL_NETWORK = 169 << 8 | 254
+};
 
 struct dispatch {
     struct dispatch_options options;
@@ -45,8 +50,9 @@ struct intercept {
     int tap;
     struct seccomp_notif call;
     const struct caller *caller;
-    int socket;       /* Our copy of the socket in its first argument. */
-    bool is_answered; /* If set, the call returns `error`; otherwise the kernel executes it. */
+    int socket;           /* Our copy of the socket in its first argument. */
+    bool has_own_network; /* That socket is in another network namespace. */
+    bool is_answered;     /* If set, the call returns `error`; otherwise the kernel executes it. */
     int error;
 };
 
@@ -103,13 +109,21 @@ static bool read_target(const struct intercept *intercept, union endpoint *out)
            size >= endpoint_size(out);
 }
 
+static bool is_loopback(union endpoint target)
+{
+    target = endpoint_unmapped(target);
+    return target.any.sa_family == AF_INET
+               ? ntohl(target.v4.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET
+               : IN6_IS_ADDR_LOOPBACK(&target.v6.sin6_addr);
+}
+
 /* A wildcard listener only gets connections to local addresses, which are those that can be
  * bound. */
 static bool is_local(union endpoint target)
 {
     scope(file_close) int fd = -1;
 
-    if (target.any.sa_family == AF_INET && ntohl(target.v4.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET)
+    if (is_loopback(target))
         return true;
     target.v4.sin_port = 0;
     fd = socket(target.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -158,6 +172,22 @@ static struct traffic_peer caller_of(const struct intercept *intercept)
     return peer;
 }
 
+/* A container's connections are relayed for no other reason, so only those to AWS's ports are. In
+ * its own network, link-local addresses lead to its agent. */
+static bool may_be_aws(const struct switchboard_call *call)
+{
+    const union endpoint target = endpoint_unmapped(call->target);
+    const uint16_t port = endpoint_port(&target);
+
+    if (call->callee->kind != TRAFFIC_PEER_OUTSIDE || is_loopback(target) ||
+        endpoint_is_wildcard(&target))
+        return false;
+    if (call->has_own_network && target.any.sa_family == AF_INET &&
+        ntohl(target.v4.sin_addr.s_addr) >> 16 == LINK_LOCAL_NETWORK)
+        return false;
+    return !call->caller->is_container || port == AWS_HTTP_PORT || port == AWS_HTTPS_PORT;
+}
+
 static int relay_connection(struct intercept *intercept)
 {
     struct traffic_peer caller = caller_of(intercept), callee;
@@ -167,6 +197,7 @@ static int relay_connection(struct intercept *intercept)
         .number = (int)intercept->call.data.args[0],
         .caller = &caller,
         .callee = &callee,
+        .has_own_network = intercept->has_own_network,
     };
     int r;
 
@@ -175,12 +206,15 @@ static int relay_connection(struct intercept *intercept)
     callee = callee_at(intercept, call.target);
     if (!callee.port)
         callee.port = endpoint_port(&call.target);
+    call.refuses_aws = intercept->caller->is_kept_from_aws && may_be_aws(&call);
+    if (caller.is_container && !call.refuses_aws)
+        return 0;
     if (traffic_peer_equals(&caller, &callee)) {
         socket_pass_isolation(intercept->socket);
         return 0;
     }
     /* A task with a role calls the API through its agent. */
-    if (traffic_path_of(&caller, &callee) != TRAFFIC_PROCESSES &&
+    if (!call.refuses_aws && traffic_path_of(&caller, &callee) != TRAFFIC_PROCESSES &&
         !(caller.kind == TRAFFIC_PEER_TASK && callee.kind == TRAFFIC_PEER_NODE))
         return 0;
     /* It would defer the SYN. */
@@ -231,17 +265,21 @@ static int handle_call(struct intercept *intercept, size_t node)
 {
     struct dispatch *dispatch = intercept->dispatch;
     const int call = intercept->call.data.nr;
+    const bool is_of_server = call == SYS_listen || call == SYS_bind;
+    bool is_guarded;
     int protocol;
     int r = callers_find(dispatch->callers, node, (pid_t)intercept->call.pid, &intercept->caller);
 
     if (r < 0)
         return r == -ESRCH ? 0 : err_up(r);
-    if (intercept->caller->peer.is_container && call != SYS_listen && call != SYS_bind)
+    is_guarded = intercept->caller->peer.is_container && intercept->caller->is_kept_from_aws;
+    if (intercept->caller->peer.is_container && !is_of_server && !is_guarded)
         return 0;
     intercept->socket = pidfd_getfd(intercept->caller->pidfd, (int)intercept->call.data.args[0], 0);
     if (intercept->socket < 0)
         return errno == EBADF || errno == ESRCH ? 0 : err_new(-errno);
-    if (socket_netns(intercept->socket) != dispatch->netns ||
+    intercept->has_own_network = socket_netns(intercept->socket) != dispatch->netns;
+    if ((intercept->has_own_network && (is_of_server || !is_guarded)) ||
         !tap_is_waiting(intercept->tap, &intercept->call))
         return 0;
     protocol = socket_option(intercept->socket, SOL_SOCKET, SO_PROTOCOL);

@@ -9,9 +9,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <netinet/ip.h>
+#include <sched.h>
 #include <search.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 
 #include "server/base/err.h"
 #include "server/base/list.h"
@@ -19,7 +22,9 @@
 #include "server/base/must.h"
 #include "server/lab/network/conditions/http_filter.h"
 #include "server/lab/network/nodes/relay.h"
+#include "server/lab/network/processes/aws_guard.h"
 #include "server/lab/network/processes/sockets.h"
+#include "server/system/log.h"
 #include "storage/files/file.h"
 
 enum {
@@ -37,6 +42,12 @@ struct pair {
     size_t user_count;
 };
 
+/* A socket that listens but drops every packet, because their TTL is below its IP_MINTTL. */
+struct sink {
+    int fd;
+    union endpoint at;
+};
+
 struct wire {
     struct list link;
     struct switchboard *board;
@@ -50,13 +61,16 @@ struct wire {
     unsigned counted_key; /* The highest key of a rule that has counted this wire. */
 
     /* Used until the wire is open. */
-    int callee;      /* -1 if not dialled yet. */
-    uv_poll_t *poll; /* Polls a callee that does not accept immediately. */
+    int netns;        /* The caller's network namespace, or -1 if that is this process's. */
+    struct sink sink; /* The board's, or with `netns` its own. */
+    int callee;       /* -1 if not dialled yet. */
+    uv_poll_t *poll;  /* Polls a callee that does not accept immediately. */
     uint64_t due_us;
     struct timer timer;
 
     struct relay *relay;
     struct http_filter filter;
+    struct aws_guard guard;
 };
 
 struct switchboard {
@@ -67,8 +81,9 @@ struct switchboard {
     struct timers *timers;
     void *pairs; /* A tsearch() tree. */
     struct rng rng;
-    int sink; /* Listens but drops every packet, because their TTL is below its IP_MINTTL. */
-    union endpoint sink_at;
+    struct sink sink;
+    int netns; /* This process's network namespace, or -1 if it may not enter that. */
+    struct log_quota quota;
     struct list buckets[BUCKETS]; /* Wires, indexed by the caller's port modulo BUCKETS. */
     size_t wire_count;
     size_t *touched; /* Numbers of wires or requests, indexed by the key of a rule. */
@@ -109,12 +124,82 @@ static void pair_release(struct switchboard *board, struct pair *pair)
     free(pair);
 }
 
+/* ---- containers' networks */
+
+/* Create new sockets in the caller's network, until leave_network(). */
+static int enter_network(const struct wire *wire)
+{
+    return wire->netns < 0 || setns(wire->netns, CLONE_NEWNET) == 0 ? 0 : err_new(-errno);
+}
+
+static void leave_network(const struct wire *wire)
+{
+    if (wire->netns >= 0)
+        must_do(setns(wire->board->netns, CLONE_NEWNET) == 0);
+}
+
+/* Like socket_dial(), so that the caller's routes and packet filters apply. */
+static int dial_as_caller(const struct wire *wire, const union endpoint *from,
+                          const union endpoint *to)
+{
+    int r = enter_network(wire);
+
+    if (r < 0)
+        return r;
+    r = socket_dial(from, to);
+    leave_network(wire);
+    return r;
+}
+
 /* ---- the sink */
 
-/* The caller is suspended, so it cannot notice that its socket is briefly non-blocking. */
-static int connect_to_sink(const struct switchboard *board, int socket, sa_family_t family)
+/* The caller closes out->fd, also after a failure. */
+static int sink_open(struct sink *out)
 {
-    union endpoint to = family == AF_INET ? board->sink_at : endpoint_mapped(board->sink_at.v4);
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int fd = out->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    if (fd < 0 || bind(fd, (struct sockaddr *)&at, sizeof at) < 0)
+        return err_new(-errno);
+    /* Set only after bind(), so that no other socket has the port. */
+    socket_set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1);
+    if (setsockopt(fd, IPPROTO_IP, IP_MINTTL, &(int){MAXTTL}, sizeof(int)) < 0 || listen(fd, 1) < 0)
+        return err_new(-errno);
+    out->at = socket_name(fd);
+    return 0;
+}
+
+/* Give a wire the network namespace of this socket, and a sink there. */
+static int join_network(struct wire *wire, int socket)
+{
+    int r;
+
+    if (wire->board->netns < 0)
+        return err_new(-EPERM);
+    wire->netns = ioctl(socket, SIOCGSKNS);
+    if (wire->netns < 0)
+        return err_new(-errno);
+    wire->sink.fd = -1;
+    r = enter_network(wire);
+    if (r < 0)
+        return err_up(r);
+    r = sink_open(&wire->sink);
+    leave_network(wire);
+    return err_up(r);
+}
+
+static void release_network(struct wire *wire)
+{
+    if (wire->netns >= 0)
+        file_close(wire->sink.fd);
+    file_close(wire->netns);
+    wire->netns = -1;
+}
+
+/* The caller is suspended, so it cannot notice that its socket is briefly non-blocking. */
+static int connect_to_sink(const struct sink *sink, int socket, sa_family_t family)
+{
+    union endpoint to = family == AF_INET ? sink->at : endpoint_mapped(sink->at.v4);
     int flags = fcntl(socket, F_GETFL);
     int error;
 
@@ -163,6 +248,8 @@ static void wire_free(void *owner)
         pair_release(board, wire->pairs[direction]);
     list_remove(&wire->link);
     http_filter_fini(&wire->filter);
+    aws_guard_fini(&wire->guard);
+    release_network(wire);
     free(wire);
     board->wire_count--;
 }
@@ -180,10 +267,13 @@ static void wire_fail(struct wire *wire)
 
 /* ---- opening a wire */
 
-/* A task's calls to its agent are relayed only for the sake of HTTP faults. */
-static bool is_to_agent(const struct wire *wire)
+/* A task's calls to its agent are relayed only for the sake of HTTP faults, and a container's only
+ * to keep it from AWS. */
+static bool ignores_conditions(const struct wire *wire)
 {
-    return wire->pairs[RELAY_OUT]->to.kind == TRAFFIC_PEER_NODE;
+    const struct pair *pair = wire->pairs[RELAY_OUT];
+
+    return pair->to.kind == TRAFFIC_PEER_NODE || pair->from.is_container;
 }
 
 static struct impairment impairment_of(const struct wire *wire, const struct conditions *conditions,
@@ -191,7 +281,7 @@ static struct impairment impairment_of(const struct wire *wire, const struct con
 {
     const struct pair *pair = wire->pairs[direction];
 
-    return is_to_agent(wire)
+    return ignores_conditions(wire)
                ? (struct impairment){0}
                : conditions_impairment_at(conditions, &pair->from, &pair->to, wire->port);
 }
@@ -231,7 +321,7 @@ static int dial(struct wire *wire)
 {
     struct switchboard *board = wire->board;
     union endpoint to = endpoint_unmapped(wire->target);
-    int fd = socket_dial(endpoint_is_wildcard(&wire->source) ? NULL : &wire->source, &to);
+    int fd = dial_as_caller(wire, endpoint_is_wildcard(&wire->source) ? NULL : &wire->source, &to);
 
     if (fd < 0)
         return -fd;
@@ -270,6 +360,17 @@ static void count_for_board(void *board, unsigned key)
     switchboard_count(board, key);
 }
 
+static enum relay_action refuse_aws(struct wire *wire)
+{
+    uint64_t suppressed;
+
+    if (log_quota_admits(&wire->board->quota, uv_now(wire->board->loop), &suppressed))
+        log_warning("relay.aws_refused task=%s unsaid=%llu help=\"give its SDK the endpoint in "
+                    "AWS_ENDPOINT_URL\"",
+                    wire->pairs[RELAY_OUT]->from.id, (unsigned long long)suppressed);
+    return RELAY_RESET;
+}
+
 static enum relay_action inspect_wire(void *owner, int direction, struct bytes *bytes)
 {
     struct wire *wire = owner;
@@ -279,6 +380,10 @@ static enum relay_action inspect_wire(void *owner, int direction, struct bytes *
                                           &callee,           &board->rng,
                                           count_for_board,   board};
 
+    if (direction == RELAY_OUT && aws_guard_inspect(&wire->guard, *bytes))
+        return refuse_aws(wire);
+    if (call.caller->is_container)
+        return RELAY_FORWARD;
     callee.port = wire->port; /* A pair is shared by all ports. */
     return http_filter_inspect(&wire->filter, &call, direction, bytes);
 }
@@ -287,7 +392,7 @@ static void open_wire(struct wire *wire)
 {
     struct switchboard *board = wire->board;
     struct relay_options options = {
-        .caller = socket_dial(&board->sink_at, &wire->from),
+        .caller = dial_as_caller(wire, &wire->sink.at, &wire->from),
         .timers = board->timers,
         .rng = &board->rng,
         .ended = wire_free,
@@ -305,6 +410,7 @@ static void open_wire(struct wire *wire)
         options.busy_us[direction] = &wire->pairs[direction]->busy_us;
     }
     timer_set(board->timers, &wire->timer, UINT64_MAX);
+    release_network(wire);
     wire->phase = OPEN;
     wire->callee = -1;
     if (relay_join(board->loop, &options, callee, &wire->relay) < 0)
@@ -366,7 +472,7 @@ static void count_wire(struct wire *wire, const struct conditions *conditions)
 {
     const struct pair *pair = wire->pairs[RELAY_OUT];
 
-    if (!is_to_agent(wire))
+    if (!ignores_conditions(wire))
         conditions_each(conditions, &pair->from, &pair->to, wire->port, true, count_for_key, wire);
 }
 
@@ -389,6 +495,9 @@ static struct wire *wire_new(struct switchboard *board, const struct switchboard
         .target = call->target,
         .source = socket_name(call->socket),
         .foreign = {call->process, call->number, socket_inode(call->socket)},
+        .netns = -1,
+        .sink = board->sink,
+        .guard.is_decided = !call->refuses_aws,
         .callee = -1,
         .timer = {.fire = on_timer, .owner = wire},
     };
@@ -409,15 +518,18 @@ int switchboard_connect(struct switchboard *board, const struct switchboard_call
         return EADDRNOTAVAIL;
     wire = wire_new(board, call);
     count_wire(wire, board->conditions);
-    error = reach_callee(wire);
+    error = call->has_own_network ? -join_network(wire, call->socket) : 0;
     if (!error)
-        error = connect_to_sink(board, call->socket, call->target.any.sa_family);
+        error = reach_callee(wire);
+    if (!error)
+        error = connect_to_sink(&wire->sink, call->socket, call->target.any.sa_family);
     if (error) {
         wire_free(wire);
         return error;
     }
     wire->from = socket_name(call->socket);
-    dead_sockets_forget_peer(board->dead, wire->from);
+    if (!call->has_own_network)
+        dead_sockets_forget_peer(board->dead, wire->from);
     list_append(&board->buckets[endpoint_port(&wire->from) % BUCKETS], &wire->link);
     open_wire_when_due(wire);
     return 0;
@@ -512,26 +624,21 @@ size_t switchboard_reset(struct switchboard *board, const struct conditions *whi
 
 /* ---- lifecycle */
 
-static int open_sink(struct switchboard *board)
+static int open_own_network(void)
 {
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    int fd = board->sink = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 
-    if (fd < 0 || bind(fd, (struct sockaddr *)&at, sizeof at) < 0)
-        return err_new(-errno);
-    socket_set_option(fd, SOL_SOCKET, SO_REUSEPORT,
-                      1); /* Set only after bind(), so that no other socket has the port. */
-    if (setsockopt(fd, IPPROTO_IP, IP_MINTTL, &(int){MAXTTL}, sizeof(int)) < 0 || listen(fd, 1) < 0)
-        return err_new(-errno);
-    board->sink_at = socket_name(fd);
-    return 0;
+    if (fd >= 0 && setns(fd, CLONE_NEWNET) == 0)
+        return fd;
+    file_close(fd);
+    return -1;
 }
 
 int switchboard_open(uv_loop_t *loop, struct conditions *conditions, struct dead_sockets *dead,
                      const bool *is_off, struct switchboard **out)
 {
     struct switchboard *board = mem_new(struct switchboard);
-    int r = open_sink(board);
+    int r = sink_open(&board->sink);
 
     board->loop = loop;
     board->conditions = conditions;
@@ -543,11 +650,12 @@ int switchboard_open(uv_loop_t *loop, struct conditions *conditions, struct dead
     if (r == 0)
         r = timers_open(loop, &board->timers);
     if (r < 0) {
-        file_close(board->sink);
+        file_close(board->sink.fd);
         conditions_free(conditions);
         free(board);
         return err_up(r);
     }
+    board->netns = open_own_network();
     *out = board;
     return 0;
 }

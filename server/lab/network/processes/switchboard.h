@@ -26,6 +26,8 @@ struct switchboard_call {
     int number;    /* The socket's descriptor number in that process. */
     union endpoint target;
     const struct traffic_peer *caller, *callee;
+    bool refuses_aws;     /* Reset the connection if its client names one of AWS's hosts. */
+    bool has_own_network; /* The socket is in another network namespace. */
 };
 
 struct switchboard;

@@ -72,7 +72,6 @@ void reading_chaos(struct reading *reading)
         step->chaos = read_kinds(words);
     if (!reading->lab_is_running && needs_relay(step->chaos))
         reading->scenario->layout->options.relay = true;
-    reading->scenario->layout->options.prefers_relay |= !step->chaos.managers_only;
     if (!reading->lab_is_running && needs_preload(step->chaos))
         reading->scenario->layout->options.preload_tasks = true;
 }
