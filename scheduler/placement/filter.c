@@ -63,15 +63,21 @@ static uint32_t count_group_tasks(const struct place_group *group, const struct 
     return count;
 }
 
+static bool is_member(const struct view *view, const struct rules *rules,
+                      const struct worker *worker)
+{
+    for (size_t i = 0; i < rules->member_count; i++)
+        if (!expression_allows(view, rules->members[i], worker))
+            return false;
+    return true;
+}
+
 static enum place_reason check_attributes(const struct view *view, const struct rules *rules,
                                           const struct worker *worker)
 {
     if (rules->platform && !expression_allows(view, rules->platform, worker))
         return PLACE_ATTRIBUTE;
-    for (size_t i = 0; i < rules->member_count; i++)
-        if (!expression_allows(view, rules->members[i], worker))
-            return PLACE_MEMBER_OF;
-    return PLACE_OK;
+    return is_member(view, rules, worker) ? PLACE_OK : PLACE_MEMBER_OF;
 }
 
 static enum place_reason check_rules(const struct view *view, const struct place_group *group,
@@ -216,7 +222,7 @@ void filter_explain(const struct view *view, const struct place_group *group,
     const struct cluster *cluster = group->cluster;
     enum place_reason best_reason =
         group->need->pool == POOL_COMMON ? PLACE_NO_WORKERS : PLACE_POOL;
-    const struct worker *best = NULL;
+    const struct worker *best = NULL, *member = NULL;
 
     for (size_t i = 0; cluster && i < cluster->worker_count; i++) {
         const struct worker *worker = cluster->workers[i];
@@ -226,11 +232,19 @@ void filter_explain(const struct view *view, const struct place_group *group,
             continue;
         if (reason == PLACE_OK) /* It just got a task, and may not take a second one. */
             reason = PLACE_DISTINCT;
+        if (reason == PLACE_ATTRIBUTE && (!member || worker->seq < member->seq) &&
+            is_member(view, group->rules, worker))
+            member = worker;
         if (!best || reason > best_reason ||
             (reason == best_reason && is_closer(worker, best, reason))) {
             best = worker;
             best_reason = reason;
         }
+    }
+    /* The constraints are not to blame if they select a worker. */
+    if (best_reason == PLACE_MEMBER_OF && member) {
+        best = member;
+        best_reason = PLACE_ATTRIBUTE;
     }
     out->reason = best_reason;
     out->missing =

@@ -193,6 +193,8 @@ static void put_worker(struct view *view, uint64_t seq, int row)
                               .cluster_seq = CLUSTER,
                               .id = id,
                               .zone = seq <= 2 ? "a" : "b",
+                              .attributes = &(struct query_attribute){"rack", seq <= 2 ? "a" : "b"},
+                              .attribute_count = 1,
                               .active = !cases[row].workers[seq - 1].draining,
                               .connected = !cases[row].workers[seq - 1].lost,
                               .cpu = 1000,
@@ -351,6 +353,23 @@ TEST(the_missing_attribute_survives_a_constraint_in_its_cache_slot)
     place(view, &request, &result);
     ck_assert_int_eq(result.reason, PLACE_ATTRIBUTE);
     ck_assert_str_eq(result.missing, platform);
+}
+
+TEST(a_constraint_is_not_blamed_if_its_workers_lack_an_attribute)
+{
+    scope(view_free) struct view *view = view_for_case(0);
+    scope(place_result_fini) struct place_result result = {0};
+    const struct place_request request = {
+        .cluster_seq = CLUSTER,
+        .count = 1,
+        .rules = {.platform = "attribute:rack == a",
+                  .members = (const char *[]){"attribute:rack == b"},
+                  .member_count = 1},
+    };
+
+    place(view, &request, &result);
+    ck_assert_int_eq(result.reason, PLACE_ATTRIBUTE);
+    ck_assert_uint_eq(result.closest_seq, 3);
 }
 
 TEST(every_reason_has_ecs_name)

@@ -1,5 +1,7 @@
 #include "server/api/operator/doctor/upgrade.h"
 
+#include "server/migrations/state/host_access_users.h"
+
 void upgrade_report(const struct upgrade_search *search, char *subject)
 {
     const struct finding_kind kind = {SEVERITY_RISK, "upgrade", search->change->fix};
@@ -11,7 +13,7 @@ void upgrade_report(const struct upgrade_search *search, char *subject)
 
 int inspect_upgrade(const struct render *render, Operator__Inspection *inspection)
 {
-    int r = 0;
+    int r = inspect_host_access_users(render->txn, inspection);
 
     for (const struct upgrade_change *change = upgrade_changes; change->find && r == 0; change++)
         if (settings_are_before(render->settings, change->level))
