@@ -1,5 +1,9 @@
 """The worker RPC through Google's gRPC client: a worker in Python, from its join token to a running task."""
 import importlib
+import json
+import re
+import socket
+import ssl
 import subprocess
 import sys
 import uuid
@@ -81,7 +85,19 @@ class Worker:
         answer = self.certify(token)
         assert answer.outcome == self.messages.OK, answer.message
         assert answer.ca == self.authority
+        self.certificate = answer.certificate
         self.dial(self.key, answer.certificate)
+
+    def opens_tunnel(self, directory):
+        """Return whether the manager accepts a connection for a task's API calls."""
+        (directory / "worker.pem").write_bytes(self.key + self.certificate)
+        context = ssl.create_default_context(cadata=self.authority.decode())
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        context.load_cert_chain(directory / "worker.pem")
+        context.set_alpn_protocols(["cais-api/1"])
+        with socket.create_connection(self.at.split(":"), harness.HANG_S) as plain, \
+                context.wrap_socket(plain, server_hostname="cais-manager") as tunnel:
+            return tunnel.recv(1) != b""
 
     def register(self, **more):
         return self.call("Register", session=self.session, cluster="default", name="python", zone="a", address="127.0.0.1",
@@ -203,7 +219,15 @@ def test_a_token_does_not_give_the_place_of_another(cluster, worker, messages):
 def test_one_that_was_removed_has_no_use_of_its_certificate(cluster, worker, messages):
     worker.join(token_of(cluster))
     assert worker.register().outcome == messages.OK
+    assert worker.opens_tunnel(cluster.path)
     cluster.run_cais("m1", "workers", "remove", "python")
+    assert not worker.opens_tunnel(cluster.path)
+    methods = set(re.findall(r"rpc (\w+)\(", (PROTO / "dispatcher.proto").read_text()))
+    for method in methods - {"Certify", "Register", "Pull", "Report", "Renew", "Prefetch", "AwaitLeader"}:
+        with pytest.raises(grpc.RpcError, match="this worker was removed"):
+            worker.channel.unary_unary(f"/worker.Dispatcher/{method}")(b"", timeout=harness.HANG_S)
+    for method, module in ("Pull", "worker"), ("Renew", "lease"), ("Prefetch", "prefetch"):
+        assert worker.call(method, importlib.import_module(f"{module}_pb2"), session=worker.session).outcome == messages.REGISTER
     assert worker.call("Report", session=worker.session).outcome == messages.REGISTER
     for answer in (worker.register(), worker.certify(token_of(cluster))):
         assert answer.outcome == messages.REFUSED and "removed" in answer.message and answer.is_removed and answer.term > 0
@@ -212,3 +236,22 @@ def test_one_that_was_removed_has_no_use_of_its_certificate(cluster, worker, mes
     answer = namesake.certify(token_of(cluster))
     namesake.close()
     assert answer.outcome == messages.REFUSED and not answer.is_removed, "only the key that was removed is told to leave"
+
+
+def test_the_operator_is_warned_of_what_an_old_worker_does_differently(cluster, worker, messages):
+    def warnings():
+        findings = json.loads(cluster.run_cais("m1", "doctor", "--json", check=False))["findings"]
+        return [(each["subject"], each["fix"]) for each in findings if each["check"] == "upgrade"]
+
+    worker.join(token_of(cluster))
+    attributes = [{"name": "cais.runtime", "value": "runc"}, {"name": "cais.allow-host-namespaces"}]
+    assert worker.register(version="0.4.0", attributes=attributes).outcome == messages.OK
+    ecs = cluster.client("m1")
+    ecs.register_task_definition(family="f", networkMode="host", volumes=[{"name": "v", "host": {"sourcePath": "/srv/web"}}], containerDefinitions=[
+        {"name": "c", "image": "i", "memory": 16, "mountPoints": [{"sourceVolume": "v", "containerPath": "/v", "readOnly": True}]}])
+    ecs.create_service(serviceName="web", taskDefinition="f", desiredCount=0)
+    [(subject, fix)] = warnings()
+    assert subject == "service web" and "add /srv/web:ro to their setting allow-host-paths" in fix
+    removal = harness.Lab.run_cais("workers", "remove", "python", "--dir", cluster.path / "m1")
+    assert removal.returncode == 0 and "its tasks keep running" in removal.stderr
+    assert not warnings()

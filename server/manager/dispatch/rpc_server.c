@@ -10,6 +10,8 @@
 #include "proto/codec/unpacking.h"
 #include "proto/lease.pb-c.h"
 #include "proto/prefetch.pb-c.h"
+#include "server/api/ecs/tables.h"
+#include "server/api/kit/peek.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
@@ -308,6 +310,22 @@ static void submit_to_core(struct rpc_server *server, struct grpc_call *call,
     free(pending);
 }
 
+/* Return whether this manager's tables show that the worker was removed, or cannot be read. The
+ * handshake admits such a worker, since Register must tell it to leave. */
+static bool is_removed(const struct rpc_server *server, const struct identity *worker)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    struct outline_member removed_ms = {0};
+    uint64_t seq = 0;
+    int r = server->config.env ? read_stale(server->config.env, &txn) : TABLE_ABSENT;
+
+    if (r == 0)
+        r = table_worker_seq(txn, worker->worker_id, &seq);
+    if (r == 0)
+        r = table_peek_field(txn, &worker_table, seq, "removed_ms", &removed_ms);
+    return r < 0 || removed_ms.value != 0;
+}
+
 /* Handle the calls that are not for the core: task logs, operator sessions, the network map, DNS,
  * faults, volumes, shutdowns and load balancer nodes. */
 static void handle_other(struct rpc_server *server, struct grpc_call *call, const char *path,
@@ -317,6 +335,8 @@ static void handle_other(struct rpc_server *server, struct grpc_call *call, cons
 
     if (server->identity && (!peer || peer->role != IDENTITY_WORKER))
         grpc_fail(call, GRPC_UNAUTHENTICATED, "a worker's certificate is needed");
+    else if (peer && is_removed(server, peer))
+        grpc_fail(call, GRPC_PERMISSION_DENIED, "this worker was removed");
     else if (server->config.env && server->config.core &&
              strcmp(path, "/worker.Dispatcher/Shutdown") == 0)
         shutdown_calls_handle(&CORE_HANDLE(server->config.core), server->config.env, call, message);
@@ -350,7 +370,7 @@ static void on_tunnel(void *context, struct stream *stream)
 {
     const struct rpc_server *server = context;
 
-    if (server->tasks)
+    if (server->tasks && !is_removed(server, stream_identity(stream)))
         task_api_accept(server->tasks, stream);
     else
         stream_close(stream, NULL, NULL);
