@@ -143,7 +143,7 @@ def test_a_refused_removal_names_the_worker_to_remove_first(site, lost):
     terminal = site.terminal
     terminal.cais("volumes remove refused")
     terminal.show(terminal.follow("for good, run `cais workers remove %s` first", more="--abandon-volumes"))
-    assert "has left the cluster" in terminal.cais("volumes show refused")
+    assert "has left the cluster" in terminal.cais("volumes show refused", succeeds=True)
 
     terminal.watch("services show refused --cluster shop")
     terminal.follow("To start empty, run `cais volumes remove")
