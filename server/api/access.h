@@ -57,6 +57,10 @@ struct access {
     char *const *wanted; /* The condition keys that the policies use; NULL: any key may be used. */
     size_t wanted_count;
     bool is_definition_missing; /* The call starts a task definition that is not in these tables. */
+    /* A rule or schedule makes the call. The task's code is from whoever stored the target, who was
+     * checked then (ecs/task_rights.h). */
+    bool is_invocation;
+    uint64_t now_ms; /* For the policies of the roles that a call passes; 0: unknown. */
 };
 
 /* A condition key that is simply a request member, as in AWS's service authorization reference. It
@@ -78,6 +82,9 @@ struct tagging {
 
 /* Declares what a call needs, using the functions below. Returns 0 or -errno. */
 typedef int access_collector(struct access *access);
+/* The same for the use of one thing, whoever uses it. `access` may lack an operation and a request.
+ */
+typedef int use_collector(struct access *access, const void *subject);
 
 /* For operations without a specific resource: their policies use "*". */
 access_collector access_any;

@@ -18,6 +18,7 @@ struct alarm_change;
 struct apply;
 struct policy_search;
 struct render;
+struct task_rights;
 
 struct hooks {
     /* ---- Within apply. These may write tables, and cannot refuse the command. */
@@ -51,6 +52,8 @@ struct hooks {
 
     /* For the pool of a capacity provider that the call creates. */
     int (*access_pool)(struct access *access, const char *pool);
+    /* For what the tasks are given whose code the call supplies (ecs/task_rights.h). */
+    int (*access_task)(struct access *access, const struct task_rights *task);
     /* For resources that the call affects indirectly. These needs come last, and may depend on the
      * earlier ones. `access` may lack an operation and a request. */
     access_collector *access_implied;

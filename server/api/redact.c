@@ -6,8 +6,10 @@
 
 #include "proto/codec/message.h"
 #include "proto/codec/type_cache.h"
+#include "server/api/access.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/arn/arn.h"
 
 /* Fields that hold names, kinds and the like, in any message. Must be sorted. */
 static const char *const shown[] = {
@@ -302,6 +304,96 @@ static bool redact_configured(void *parent, void *value, const ProtobufCFieldDes
 void redact_configuration(ProtobufCMessage *message)
 {
     walk(message, NULL, redact_configured);
+}
+
+/* ---- containers' output */
+
+/* The fields that hold a service's event, or a part of one. */
+static const struct {
+    const char *message, *field;
+} event_fields[] = {
+    {"ecs.ServiceEvent", "message"},
+    {"operator.Finding", "text"},
+    {"operator.ServiceCondition", "last_error"},
+    {"operator.ServiceProblem", "text"},
+    {"operator.ServiceSummary", "problem"},
+    {"rds.DBInstanceStatusInfo", "message"},
+};
+
+struct output_search {
+    logs_test *may_read;
+    void *context;
+    const ProtobufCMessage *message; /* The one whose fields are visited. */
+    const ProtobufCMessage *service; /* The nearest that describes a service, or NULL. */
+};
+
+/* Return where the output starts in "... (container NAME[, exit code N]: OUTPUT)", or NULL. */
+static const char *find_output(const char *text)
+{
+    static const char opening[] = "(container ";
+
+    for (const char *at = strstr(text, opening); at; at = strstr(at + 1, opening)) {
+        const char *end = at + strcspn(at, ":)");
+
+        if (*end == ':')
+            return end;
+    }
+    return NULL;
+}
+
+static bool describes_service(const ProtobufCMessage *message)
+{
+    static const char *const types[] = {"ecs.Service", "operator.ServiceCondition",
+                                        "operator.ServiceSummary", NULL};
+
+    return text_in_list(message->descriptor->name, types);
+}
+
+static bool may_read_output(const struct output_search *search)
+{
+    const ProtobufCMessage *service = search->service;
+    const char *arn = service ? access_text_in(service, "service_arn") : NULL;
+    const char *resource = arn ? arn_resource_part(arn, "ecs") : NULL;
+    const char *cluster = service ? access_text_in(service, "cluster") : NULL;
+    const char *name = service ? access_text_in(service, "name") : NULL;
+    scope(text_free) char *path = cluster && name ? mem_format("%s/%s", cluster, name) : NULL;
+
+    if (resource && text_starts_with(resource, "service/"))
+        return search->may_read(search->context, resource + strlen("service/"));
+    return search->may_read(search->context, path);
+}
+
+static bool holds_event(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field)
+{
+    for (size_t i = 0; i < sizeof event_fields / sizeof *event_fields; i++)
+        if (text_equals(field->name, event_fields[i].field) &&
+            text_equals(message->descriptor->name, event_fields[i].message))
+            return true;
+    return false;
+}
+
+static bool redact_event(void *context, void *value, const ProtobufCFieldDescriptor *field,
+                         bool is_redacted)
+{
+    struct output_search search = *(struct output_search *)context;
+    char **text = value;
+    const char *output;
+
+    (void)is_redacted;
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
+        search.message = *(ProtobufCMessage **)value;
+        search.service = describes_service(search.message) ? search.message : search.service;
+        return walk(*(ProtobufCMessage **)value, &search, redact_event);
+    }
+    output = holds_event(search.message, field) ? find_output(*text) : NULL;
+    if (output && !may_read_output(&search))
+        message_set_text(text, mem_format("%.*s).", (int)(output - *text), *text));
+    return false;
+}
+
+void redact_output(ProtobufCMessage *message, logs_test *may_read, void *context)
+{
+    walk(message, &(struct output_search){may_read, context, message, NULL}, redact_event);
 }
 
 /* ---- finding quoted secrets */

@@ -23,6 +23,14 @@ void redact_secrets(ProtobufCMessage *message);
  * programs, such as environment variables and user data. Their names stay. */
 void redact_configuration(ProtobufCMessage *message);
 
+/* Return whether the caller may read the logs of a service, which is given as CLUSTER/NAME, or as
+ * NULL if it is not known. */
+typedef bool logs_test(void *context, const char *service);
+
+/* Services' events quote the last error of a failed container. Remove that from a heap-allocated
+ * response, and from what is derived from events, unless `may_read` allows it. */
+void redact_output(ProtobufCMessage *message, logs_test *may_read, void *context);
+
 /* Return whether this field of this message type is shown. */
 bool is_shown(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *field);
 

@@ -1,6 +1,7 @@
 """Each migration of the managers' tables, on the state that a release wrote (tests/released/VERSION/README.md)."""
 import contextlib
 import json
+import shlex
 
 import pytest
 
@@ -210,3 +211,19 @@ def test_a_service_with_an_unchecked_secret_starts_tasks_only_of_a_new_revision(
     call(fourth, "ecs.UpdateService", cluster="new", service="unchecked", taskDefinition="unchecked:2")
     harness.wait_until("it has a task", lambda: tasks("unchecked"))
     harness.wait_until("the doctor no longer names it", lambda: not is_reported())
+
+
+def test_the_doctor_s_command_gives_a_user_the_right_to_a_stored_definition_s_secret(fourth):
+    def fixes():
+        findings = json.loads(fourth.run_cais("m1", "doctor", "--json", check=False))["findings"]
+        return [finding["fix"] for finding in findings if "user deployer" in finding["text"] and "unchecked:1" in finding["subject"]]
+
+    fourth.open_directory("--max-level", fourth.level)
+    call(fourth, "iam.CreateUser", UserName="deployer")
+    call(fourth, "iam.PutUserPolicy", UserName="deployer", PolicyName="run", PolicyDocument=json.dumps(
+        {"Version": "2012-10-17", "Statement": {"Effect": "Allow", "Action": ["ecs:RunTask", "rds:*"], "Resource": "*"}}))
+    (fix,) = fixes()
+    words = shlex.split(fix.split("`")[1])
+    assert words[:3] == ["aws", "iam", "put-user-policy"] and "secretsmanager:GetSecretValue" in words[-1]
+    call(fourth, "iam.PutUserPolicy", **{flag.title().replace("-", ""): value for flag, value in zip(words[3::2], words[4::2])})
+    assert fixes() == []

@@ -345,6 +345,8 @@ static const struct fixture {
     {"iam:CreateGroup", "{'group_name':'crew'}", NULL, NULL},
     {"iam:CreateRole", "{'role_name':'web','assume_role_policy_document':'$trust'}", NULL, NULL},
     {"iam:CreateRole", "{'role_name':'fetch','assume_role_policy_document':'$trust'}", NULL, NULL},
+    {"iam:AttachRolePolicy", .request = "{'role_name':'web','policy_arn':'arn:aws:iam::aws:policy/"
+                                        "AWSCodeDeployRoleForECSLimited'}"},
     {"iam:CreatePolicy", "{'policy_name':'p','policy_document':'$allow'}", NULL, NULL},
 
     {"ecs:TagResource", "{'resource_arn':'" ARN "cluster/default'}", NULL, NULL},

@@ -444,6 +444,8 @@ TEST(stored_files_need_the_callers_permission_to_pull_them)
                          "'docker_labels':{'cais.image-digest':'" FILES_DIGEST "'}"),
         FILES_READER("'execution_role_arn':'fetch',", "'image':'i'," FILES_SECRET),
     };
+    static const char with_role[] =
+        FILES_READER("'execution_role_arn':'fetch',", "'image':'" FILES_IMAGE "'");
     static const char operation[] = "ecs:RegisterTaskDefinition";
 
     open_access();
@@ -457,10 +459,13 @@ TEST(stored_files_need_the_callers_permission_to_pull_them)
                "{" EXPRESS_WEB ",'primary_container':{'image':'" FILES_IMAGE "'}}",
                "ecr:BatchGetImage");
 
-    /* Built images have tags, and need no permission. */
-    call_ok_as(&eve, operation, FILES_READER("", "'image':'registry.example/compose/shop:built'"));
+    /* Built images have tags, so an execution role is enough for them. */
+    call_ok_as(&eve, operation,
+               FILES_READER("'execution_role_arn':'fetch',",
+                            "'image':'registry.example/compose/shop:built'"));
+    refused_as(&eve, operation, with_role, "ecr:BatchGetImage");
     call_ok_as(&administrator, "cais:RecordStoredImage", "{" FILES_RECORD ",'image_tag':'built'}");
-    call_ok_as(&eve, operation, requests[0]);
+    call_ok_as(&eve, operation, with_role);
 
     eve_may("{'Effect':'Allow','Action':['ecs:*','ecr:BatchGetImage'],'Resource':'*'}");
     call_ok_as(&eve, operation, requests[2]);

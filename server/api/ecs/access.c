@@ -16,10 +16,12 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/hooks.h"
+#include "server/api/iam/service_role.h"
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/arn/arn.h"
 #include "server/model/task/provider.h"
 
@@ -149,12 +151,12 @@ int access_ecs_cluster(struct access *access)
 
 /* A task set, deployment or revision has its service's tags, and whatever is allowed or denied on
  * the service applies to it too. */
-static int need_subresource(struct access *access, const char *kind, const char *cluster,
-                            const char *service, const char *id)
+static int need_subresource(struct access *access, const char *action, const char *kind,
+                            const char *cluster, const char *service, const char *id)
 {
     const char *service_arn = access_arn(access, "ecs", "service/%s/%s", cluster, service);
-    struct access_need *need =
-        access_need(access, access_arn(access, "ecs", "%s/%s/%s/%s", kind, cluster, service, id));
+    struct access_need *need = access_action(
+        access, action, access_arn(access, "ecs", "%s/%s/%s/%s", kind, cluster, service, id));
     int r = put_tags(access, need, service_arn);
 
     put_cluster(access, need, cluster);
@@ -163,14 +165,20 @@ static int need_subresource(struct access *access, const char *kind, const char 
     return err_up(r);
 }
 
+int access_task_sets(struct access *access, const char *action, const char *cluster,
+                     const char *service)
+{
+    return err_up(need_subresource(access, action, "task-set", cluster, service, "*"));
+}
+
 /* Tagging operations name a resource of any type by its ARN, which includes its cluster. */
 static int need_tagged(struct access *access, const char *arn)
 {
     scope(arn_resource_fini) struct arn_resource resource = {0};
 
     if (arn_parse_resource(arn, &resource) == 0 && resource.kind == ARN_TASK_SET)
-        return err_up(need_subresource(access, "task-set", resource.cluster, resource.service,
-                                       resource.name));
+        return err_up(need_subresource(access, access_own_action(access), "task-set",
+                                       resource.cluster, resource.service, resource.name));
     return err_up(access_ecs_keys(access, access_need(access, access_own_arn(access, arn)),
                                   resource.cluster));
 }
@@ -211,35 +219,39 @@ int access_list_tasks(struct access *access)
     return err_up(access_ecs_resource(access, member_arn(access, "container-instance", text)));
 }
 
-/* A request may omit the name of a task's only container, but policies still apply to it. */
-static int put_only_container(struct access *access, const char *id)
+/* Both records stay NULL if there is no such task. The caller frees them. */
+static int find_task(struct access *access, const char *id, State__Task **out,
+                     State__TaskDefinition **out_definition)
 {
-    scope(task_record_free) State__Task *task = NULL;
-    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     uint64_t seq;
     int r = id_is_valid(id) ? table_task_seq(access->txn, id, &seq) : TABLE_ABSENT;
 
     if (r == 0)
-        r = table_task(access->txn, seq, &task);
+        r = table_task(access->txn, seq, out);
     if (r == 0)
-        r = table_task_definition(access->txn, task->family, task->revision, &definition);
-    if (r == 0 && definition->spec && definition->spec->n_container_definitions == 1)
-        access_key(access, &access->request_keys, "ecs:container-name",
-                   access_text(access, "%s", definition->spec->container_definitions[0]->name));
+        r = table_task_definition(access->txn, (*out)->family, (*out)->revision, out_definition);
     return r < 0 ? err_up(r) : 0;
 }
 
-/* As in ECS, both the task and its cluster must be allowed. */
+/* As in ECS, both the task and its cluster must be allowed. A request may omit the name of a task's
+ * only container, but policies still apply to it. */
 int access_execute_command(struct access *access)
 {
-    const char *task = member_arn(access, "task", text_or(access_member(access, "task"), "*"));
-    const char *id = strrchr(task, '/');
-    int r = id && !access_member(access, "container") ? put_only_container(access, id + 1) : 0;
+    const char *arn = member_arn(access, "task", text_or(access_member(access, "task"), "*"));
+    scope(task_record_free) State__Task *task = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    int r = find_task(access, strrchr(arn, '/') + 1, &task, &definition);
 
-    access_key(access, &access->request_keys, "ecs:task", task);
+    if (!access_member(access, "container") && definition && definition->spec &&
+        definition->spec->n_container_definitions == 1)
+        access_key(access, &access->request_keys, "ecs:container-name",
+                   access_text(access, "%s", definition->spec->container_definitions[0]->name));
+    access_key(access, &access->request_keys, "ecs:task", arn);
     if (r == 0)
-        r = access_ecs_resource(access, task);
-    return r < 0 ? err_up(r) : err_up(access_ecs_cluster(access));
+        r = access_ecs_resource(access, arn);
+    if (r == 0)
+        r = access_ecs_cluster(access);
+    return err_up(r < 0 ? r : access_task_command(access, task, definition));
 }
 
 /* Permission on the cluster is accepted too (docs/reference/identity.md). */
@@ -291,8 +303,16 @@ int access_capacity_provider(struct access *access)
 
 /* ---- services and their subresources */
 
-/* Deployments change the listener rules of an advanced configuration. In AWS they do so as its
- * role, so without one the caller must be allowed to. */
+int access_listener_rules(struct access *access, const void *subject)
+{
+    const Ecs__AdvancedConfiguration *advanced = subject;
+    int r = access_modify_rule(access, advanced->production_listener_rule);
+
+    return err_up(r < 0 ? r : access_modify_rule(access, advanced->test_listener_rule));
+}
+
+/* Deployments change the listener rules of an advanced configuration as its role, so without one
+ * the caller must be allowed to. */
 static int need_listener_rules(struct access *access)
 {
     const ProtobufCMessage *request = access->request;
@@ -306,17 +326,16 @@ static int need_listener_rules(struct access *access)
             message_const_member(request, Ecs__LoadBalancer **, field->offset)[i]
                 ->advanced_configuration;
 
-        if (!advanced || text_or(advanced->role_arn, NULL))
-            continue;
-        r = access_modify_rule(access, advanced->production_listener_rule);
-        if (r == 0)
-            r = access_modify_rule(access, advanced->test_listener_rule);
+        if (advanced && !(text_or(advanced->role_arn, NULL) &&
+                          settings_are_before(access->settings, LEVEL_SERVICE_ROLES)))
+            r = access_without_role(
+                access, (struct role_use){advanced->role_arn, access_listener_rules, advanced});
     }
     return err_up(r);
 }
 
-/* Require iam:PassRole for the roles of `definition`, which may be NULL, and for those that the
- * request passes to ECS. */
+/* Require what the tasks of `definition` need, which may be NULL, and iam:PassRole for the roles
+ * that the request passes to ECS. */
 static int pass_service_roles(struct access *access, const char *definition)
 {
     static const char *const paths[] = {"load_balancers.advanced_configuration.role_arn",
@@ -324,7 +343,7 @@ static int pass_service_roles(struct access *access, const char *definition)
                                         "volume_configurations.managed_ebs_volume.role_arn",
                                         "infrastructure_role_arn"};
     const char *const *roles;
-    int r = access_definition_roles(access, definition);
+    int r = access_definition_tasks(access, definition);
 
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         for (access_values(access, paths[i], &roles); *roles && r == 0; roles++)
@@ -351,8 +370,8 @@ static int need_task_set(struct access *access, const char *text)
 
     if (!text || arn_parse_task_set(text, &id) != 0)
         id = mem_string("*");
-    return err_up(need_subresource(access, "task-set", cluster_or_default(access),
-                                   strrchr(service, '/') + 1, id));
+    return err_up(need_subresource(access, access_own_action(access), "task-set",
+                                   cluster_or_default(access), strrchr(service, '/') + 1, id));
 }
 
 int access_task_set(struct access *access)
@@ -380,8 +399,8 @@ static int need_rollouts(struct access *access, const char *path, const char *ki
         scope(arn_rollout_fini) struct arn_rollout parts = {0};
 
         if (arn_parse_rollout(*arns, kind, &parts) == 0)
-            r = need_subresource(access, kind, parts.cluster, parts.service,
-                                 strrchr(*arns, '/') + 1);
+            r = need_subresource(access, access_own_action(access), kind, parts.cluster,
+                                 parts.service, strrchr(*arns, '/') + 1);
         else
             access_need(access, access_own_arn(access, *arns));
     }

@@ -1,6 +1,6 @@
 /*
  * IAM requirements of task definitions and of the calls that start tasks: iam:PassRole for their
- * roles and, without an execution role, the caller's own permissions for whatever workers fetch.
+ * roles, and the rights to what they are given (task_rights.h).
  */
 #include <string.h>
 
@@ -10,19 +10,13 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/ecs/express/express.h"
-#include "server/api/ecs/task/task_role.h"
-#include "server/api/secretsmanager/api.h"
-#include "server/api/ssm/api.h"
-#include "server/api/ssm/tables.h"
+#include "server/api/ecs/express/infrastructure.h"
+#include "server/api/ecs/task_rights.h"
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/model/arn/arn.h"
-#include "server/model/logs/firelens.h"
-#include "server/model/task/secret.h"
-#include "server/model/task/secret_file.h"
-#include "server/services/s3/api/api.h"
 
 #define TASKS "ecs-tasks.amazonaws.com"
 
@@ -67,128 +61,81 @@ static const ProtobufCMessage *request_part(const struct access *access, const c
     return field ? message_const_member(access->request, ProtobufCMessage *, field->offset) : NULL;
 }
 
-/* ---- what workers fetch */
+/* ---- tasks */
 
-int access_value(struct access *access, const char *value_from)
+/* Return the task that runs if `overrides`, which may be NULL, replace the definition's roles. A
+ * role that does not exist must not replace one that denies the definition's secrets. */
+static struct task_rights task_with(const State__TaskDefinition *definition,
+                                    const ProtobufCMessage *overrides)
 {
-    scope(secret_reference_fini) struct secret_reference reference = {0};
-    State__Parameter *parameter = NULL;
-    int r = 0;
+    struct task_rights task = task_rights_of(definition ? definition->spec : NULL);
+    const char *execution_role = overrides ? access_text_in(overrides, "execution_role_arn") : NULL;
 
-    secret_reference_read(value_from, &reference);
-    if (!reference.is_arn)
-        r = parameter_find(access->txn, value_from, &parameter);
-    if (!reference.is_arn && (r == 0 || reference.is_parameter))
-        r = access_parameter(access, "ssm:GetParameters", value_from);
-    else if (r >= 0)
-        r = access_secret(access, "secretsmanager:GetSecretValue", value_from);
-    if (parameter)
-        state__parameter__free_unpacked(parameter, NULL);
-    return r < 0 ? err_up(r) : 0;
+    task.is_new = execution_role != NULL;
+    task.execution_role = text_or(execution_role, task.execution_role);
+    if (overrides)
+        task.task_role = text_or(access_text_in(overrides, "task_role_arn"), task.task_role);
+    return task;
 }
 
-static int need_secrets(struct access *access, Ecs__Secret *const *secrets, size_t count,
-                        const Ecs__RepositoryCredentials *registry)
+static int need_task(struct access *access, struct task_rights task)
 {
-    int r = 0;
-
-    for (size_t i = 0; i < count && r == 0; i++)
-        if (secrets[i]->value_from && !secret_file_image(secrets[i]))
-            r = access_value(access, secrets[i]->value_from);
-    if (registry && registry->credentials_parameter && r == 0)
-        r = access_value(access, registry->credentials_parameter);
-    return err_up(r);
-}
-
-static int need_file(struct access *access, const char *arn)
-{
-    const char *object = arn ? arn_resource_part(arn, "s3") : NULL;
-
-    return object ? err_up(access_s3_file(access, object)) : 0;
-}
-
-/* Require access to the files and secrets that workers fetch for a container. */
-static int need_fetched(struct access *access, const Ecs__ContainerDefinition *container)
-{
-    const Ecs__LogConfiguration *logging = firelens_logging(container);
-    int r = 0;
-
-    for (size_t i = 0; i < container->n_environment_files && r == 0; i++)
-        r = need_file(access, container->environment_files[i]->value);
-    if (r == 0)
-        r = need_file(access, firelens_object(container));
-    if (r == 0)
-        r = need_secrets(access, container->secrets, container->n_secrets,
-                         container->repository_credentials);
-    if (r == 0 && logging)
-        r = need_secrets(access, logging->secret_options, logging->n_secret_options, NULL);
-    return err_up(r);
-}
-
-static int need_all_fetched(struct access *access, const Ecs__RegisterTaskDefinitionRequest *spec)
-{
-    int r = 0;
-
-    for (size_t i = 0; i < spec->n_container_definitions && r == 0; i++)
-        r = need_fetched(access, spec->container_definitions[i]);
-    return err_up(r);
-}
-
-/* Check whether the execution role is missing. If so, the caller's own permissions must cover what
- * tasks are given. */
-static int lacks_role(struct access *access, const char *role_arn, bool *out)
-{
-    scope(identity_record_free) State__Identity *role = NULL;
-    int r = task_role(access->txn, text_or(role_arn, ""), &role);
-
-    *out = !role;
-    return r < 0 ? err_up(r) : 0;
-}
-
-/* ---- roles */
-
-/* Return the role that tasks will run with for this member: the override if there is one, otherwise
- * the definition's. */
-static const char *role_of(const char *member, const ProtobufCMessage *overrides,
-                           const State__TaskDefinition *definition)
-{
-    const char *role = overrides ? access_text_in(overrides, member) : NULL;
-
-    return role || !definition || !definition->spec
-               ? role
-               : access_text_in(&definition->spec->base, member);
-}
-
-static int pass_roles(struct access *access, const ProtobufCMessage *overrides,
-                      const State__TaskDefinition *definition)
-{
-    int r = access_pass_role(access, role_of("task_role_arn", overrides, definition), TASKS);
+    int r = access_pass_role(access, task.task_role, TASKS);
 
     if (r == 0)
-        r = access_pass_role(access, role_of("execution_role_arn", overrides, definition), TASKS);
-    return err_up(r);
+        r = access_pass_role(access, task.execution_role, TASKS);
+    return err_up(r < 0 ? r : access_task_rights(access, task));
 }
 
-int access_definition_roles(struct access *access, const char *text)
+int access_definition_tasks(struct access *access, const char *text)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     const char *arn;
     int r = text ? find_definition_to_run(access, text, &arn, &definition) : 0;
 
-    return r < 0 ? err_up(r) : err_up(pass_roles(access, NULL, definition));
+    return r < 0 ? err_up(r) : err_up(need_task(access, task_with(definition, NULL)));
 }
 
-int access_definition_start(struct access *access, const char *text, State__TaskDefinition **out)
+int access_definition_start(struct access *access, const char *text)
 {
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     struct access_need *need;
     const char *arn;
-    int r = find_definition_to_run(access, text, &arn, out);
+    int r = find_definition_to_run(access, text, &arn, &definition);
 
     if (r < 0)
         return err_up(r);
     need = access_action(access, "ecs:RunTask", arn);
     access_key(access, need, "ecs:task-definition", arn);
-    return err_up(access_ecs_keys(access, need, "default"));
+    r = access_ecs_keys(access, need, "default");
+    return err_up(r < 0 ? r : access_task_rights(access, task_with(definition, NULL)));
+}
+
+int access_definition_target(struct access *access, const char *text, bool has_overrides)
+{
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    struct task_rights task;
+    const char *arn;
+    int r = text ? find_definition(access, text, &arn, &definition) : 0;
+
+    if (r < 0 || !text)
+        return err_up(r);
+    task = task_with(definition, NULL);
+    task.may_lose_roles = has_overrides;
+    r = access_task_rights(access, task);
+    if (has_overrides && (!definition || definition_is_unpinned(text)))
+        access_any_task_rights(access);
+    return err_up(r);
+}
+
+int access_task_command(struct access *access, const State__Task *task,
+                        const State__TaskDefinition *definition)
+{
+    struct task_rights rights =
+        task_with(definition, task && task->overrides ? &task->overrides->base : NULL);
+
+    rights.is_new = false;
+    return err_up(access_task_rights(access, rights));
 }
 
 int access_ecs_definition_keys(struct access *access, const char *text)
@@ -237,28 +184,14 @@ static bool is_privileged(const Ecs__RegisterTaskDefinitionRequest *spec)
 int access_register_task_definition(struct access *access)
 {
     const Ecs__RegisterTaskDefinitionRequest *request = (const void *)access->request;
-    bool checks_caller;
-    int r = lacks_role(access, request->execution_role_arn, &checks_caller);
+    struct task_rights task = task_rights_of(request);
 
     access_ecs_size(access, request->cpu, request->memory);
     access_key(access, &access->request_keys, "ecs:privileged",
                is_privileged(request) ? "true" : "false");
     access_need(access, access_arn(access, "ecs", "task-definition/%s:*", request->family));
-    if (r == 0)
-        r = pass_roles(access, access->request, NULL);
-    return r == 0 && checks_caller ? err_up(need_all_fetched(access, request)) : err_up(r);
-}
-
-/* An override could replace an execution role that denies the definition's secrets with a
- * nonexistent one, so in that case check the caller's own permissions. */
-static int need_overridden(struct access *access, const ProtobufCMessage *overrides,
-                           const State__TaskDefinition *definition)
-{
-    const char *role = access_text_in(overrides, "execution_role_arn");
-    bool checks_caller = false;
-    int r = role && definition && definition->spec ? lacks_role(access, role, &checks_caller) : 0;
-
-    return r == 0 && checks_caller ? err_up(need_all_fetched(access, definition->spec)) : err_up(r);
+    task.is_new = true;
+    return err_up(need_task(access, task));
 }
 
 /* For RunTask and StartTask, the resource is the task definition. */
@@ -278,43 +211,51 @@ int access_run_task(struct access *access)
         access_arn(access, "ecs", "task/%s/*", text_or(access_ecs_cluster_name(access), "default"));
     access_key(access, &access->request_keys, "ecs:task-definition", arn);
     r = access_ecs_resource(access, arn);
-    if (r == 0)
-        r = pass_roles(access, overrides, definition);
-    if (r == 0 && overrides)
-        r = need_overridden(access, overrides, definition);
-    return err_up(r);
+    return err_up(r < 0 ? r : need_task(access, task_with(definition, overrides)));
 }
 
-/* An Express service's container goes into a task definition and needs the same permissions. A new
- * container runs with the service's roles unless the request names others. The same goes for the
- * current container when its execution role is replaced. */
+/* An Express service's container goes into a task definition, and needs the same permissions. */
+static int need_container(struct access *access, struct task_rights task,
+                          const Ecs__ExpressGatewayContainer *express)
+{
+    Ecs__RegisterTaskDefinitionRequest spec = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
+    Ecs__ContainerDefinition container = ECS__CONTAINER_DEFINITION__INIT, *only = &container;
+
+    container.image = express->image;
+    container.repository_credentials = express->repository_credentials;
+    container.secrets = express->secrets;
+    container.n_secrets = express->n_secrets;
+    spec.container_definitions = &only;
+    spec.n_container_definitions = 1;
+    task.spec = &spec;
+    task.is_new = true;
+    return err_up(access_task_rights(access, task));
+}
+
+/* A new container or role joins whatever the request does not replace in the current definition. */
 int access_express(struct access *access)
 {
     const Ecs__ExpressGatewayContainer *container =
         (const void *)request_part(access, "primary_container");
-    const char *arn = container || access_member(access, "execution_role_arn")
+    const char *arn = container || access_member(access, "execution_role_arn") ||
+                              access_member(access, "task_role_arn")
                           ? access_member(access, "service_arn")
                           : NULL;
     scope(express_fini) struct express current = {0};
     struct scaling_resource names;
-    bool checks_caller = false;
+    struct task_rights task;
     int r = arn && scaling_resource_parse(arn_resource_part(arn, "ecs"), &names)
                 ? express_read(access->txn, names.cluster, names.service, &current)
                 : 0;
 
     if (r < 0)
         return err_up(r);
+    task = task_with(current.definition, access->request);
     access_ecs_size(access, access_member(access, "cpu"), access_member(access, "memory"));
     r = access_service(access);
     if (r == 0)
-        r = pass_roles(access, access->request, current.definition);
-    if (r == 0)
-        r = need_overridden(access, access->request, current.definition);
+        r = need_task(access, task);
     if (r == 0 && container)
-        r = lacks_role(access, role_of("execution_role_arn", access->request, current.definition),
-                       &checks_caller);
-    if (r == 0 && checks_caller)
-        r = need_secrets(access, container->secrets, container->n_secrets,
-                         container->repository_credentials);
-    return err_up(r);
+        r = need_container(access, task, container);
+    return err_up(r < 0 ? r : access_express_infrastructure(access));
 }

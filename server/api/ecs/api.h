@@ -98,11 +98,23 @@ access_collector access_ecs, access_ecs_cluster, access_list_tasks, access_defin
     access_register_task_definition, access_run_task, access_express, access_service,
     access_task_set, access_rollout, access_capacity_provider, access_attributes,
     access_execute_command;
-/* Require iam:PassRole for the roles of the task definition that `text` names, if it exists. */
-int access_definition_roles(struct access *access, const char *text);
-/* For another API that starts a definition in the default cluster: require ecs:RunTask on it. *out
- * stays NULL if it does not exist; the caller frees it. */
-int access_definition_start(struct access *access, const char *text, State__TaskDefinition **out);
+/* Each of these four requires the rights to what a task is given (task_rights.h). `text` names a
+ * task definition, which need not exist. */
+/* Also require iam:PassRole for its roles. `text` may be NULL. */
+int access_definition_tasks(struct access *access, const char *text);
+/* For another API that starts it in the default cluster: also require ecs:RunTask on it. */
+int access_definition_start(struct access *access, const char *text);
+/* For the target of a rule or schedule. Its overrides also reach revisions that are registered
+ * later, unless `text` names one that exists. `text` may be NULL. */
+int access_definition_target(struct access *access, const char *text, bool has_overrides);
+/* For a command in a running task. Both records may be NULL. */
+int access_task_command(struct access *access, const State__Task *task,
+                        const State__TaskDefinition *definition);
+/* Require an action on all task sets of a service. */
+int access_task_sets(struct access *access, const char *action, const char *cluster,
+                     const char *service);
+/* Require the right to change the listener rules of an Ecs__AdvancedConfiguration. */
+use_collector access_listener_rules;
 /* Require the permission to fetch the secret or parameter that a task definition's `valueFrom`
  * names. */
 int access_value(struct access *access, const char *value_from);

@@ -48,15 +48,17 @@ static int find_listener(struct txn *txn, const struct balancing_arn *arn,
 }
 
 /* Require access to a listener or rule of this load balancer. */
-static int need_listener_or_rule(struct access *access, const struct balancing_arn *arn,
+static int need_listener_or_rule(struct access *access, const char *action,
+                                 const struct balancing_arn *arn,
                                  const State__LoadBalancer *balancer, struct last_listener *last)
 {
     scope(text_free) char *path = balancer_path(balancer);
-    struct access_need *need = access_need(
-        access, arn->kind == BALANCING_LISTENER
-                    ? access_arn(access, SERVICE, "listener/%s/%s", path, arn->listener_id)
-                    : access_arn(access, SERVICE, "listener-rule/%s/%s/%s", path, arn->listener_id,
-                                 arn->rule_id));
+    struct access_need *need =
+        access_action(access, action,
+                      arn->kind == BALANCING_LISTENER
+                          ? access_arn(access, SERVICE, "listener/%s/%s", path, arn->listener_id)
+                          : access_arn(access, SERVICE, "listener-rule/%s/%s/%s", path,
+                                       arn->listener_id, arn->rule_id));
     int r =
         access_wants_tags(access) ? find_listener(access->txn, arn, balancer, last) : TABLE_ABSENT;
 
@@ -64,7 +66,7 @@ static int need_listener_or_rule(struct access *access, const struct balancing_a
         ACCESS_TAGS(access, need, last->record->spec);
     else if (r == 0)
         put_rule_tags(access, need, last->record, arn->rule_id);
-    if (access->request->descriptor == &elbv2__create_rule_request__descriptor)
+    if (access->request && access->request->descriptor == &elbv2__create_rule_request__descriptor)
         access->created =
             access_arn(access, SERVICE, "listener-rule/%s/%s/*", path, arn->listener_id);
     return r < 0 ? err_up(r) : 0;
@@ -96,7 +98,8 @@ static int need_resource(struct access *access, const char *text, struct last_li
     if (r < 0)
         return err_up(r);
     if (balancer && arn.kind != BALANCING_BALANCER)
-        return err_up(need_listener_or_rule(access, &arn, balancer, last));
+        return err_up(
+            need_listener_or_rule(access, access_own_action(access), &arn, balancer, last));
     if (balancer)
         need_balancer(access, balancer);
     else if (group)
@@ -125,20 +128,23 @@ static int need_arns(struct access *access)
     return err_up(r);
 }
 
-int access_modify_rule(struct access *access, const char *arn)
+int access_modify_rule(struct access *access, const char *text)
 {
+    const struct balancing_arn arn = balancing_arn_parse(text_or(text, ""));
+    const char *action =
+        arn.kind == BALANCING_LISTENER ? SERVICE ":ModifyListener" : SERVICE ":ModifyRule";
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
     struct last_listener last = {0};
-    int r;
+    int r = 0;
 
-    if (!arn || !*arn)
-        return 0;
-    r = need_resource(access, arn, &last);
+    if (arn.kind == BALANCING_LISTENER || arn.kind == BALANCING_RULE)
+        r = table_load_balancer_by_arn(access->txn, &arn, &balancer);
+    if (balancer)
+        r = need_listener_or_rule(access, action, &arn, balancer, &last);
+    else if (text_or(text, NULL))
+        access_action(access, action, access_text(access, "%s", text));
     listener_record_free(last.record);
-    if (r == 0)
-        access->last->action = balancing_arn_parse(arn).kind == BALANCING_LISTENER
-                                   ? SERVICE ":ModifyListener"
-                                   : SERVICE ":ModifyRule";
-    return err_up(r);
+    return r < 0 ? err_up(r) : 0;
 }
 
 /* A new TLS listener that names no policy gets the default policy. */

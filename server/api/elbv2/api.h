@@ -51,4 +51,4 @@ int check_balancing(struct tables_check *check);
 /* Collect the permissions that an operation needs (access.h). */
 access_collector access_balancing;
 /* Require the right to change the rule or listener with this ARN. NULL and "" need nothing. */
-int access_modify_rule(struct access *access, const char *arn);
+int access_modify_rule(struct access *access, const char *text);

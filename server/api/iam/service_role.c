@@ -124,3 +124,29 @@ char *service_without_role_refusal(struct access *access)
     }
     return error;
 }
+
+int service_role_evaluate(struct txn *txn, const State__Settings *settings, uint64_t now_ms,
+                          struct role_use use, char **out_error)
+{
+    scope(principal_free) struct principal *role = NULL;
+    struct access access = {.txn = txn, .settings = settings};
+    int r = service_role_find(txn, settings, use.role, &role);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : r;
+    if (now_ms)
+        access_put_time(&access, now_ms);
+    r = use.collect(&access, use.subject);
+    if (r == 0)
+        *out_error = service_role_refusal(role, &access);
+    access_fini(&access);
+    return err_up(r);
+}
+
+int access_without_role(struct access *access, struct role_use use)
+{
+    scope(identity_record_free) State__Identity *role = NULL;
+    int r = task_role(access->txn, text_or(use.role, ""), &role);
+
+    return err_up(r > 0 ? use.collect(access, use.subject) : r);
+}

@@ -133,14 +133,14 @@ static int need_lines(struct access *access, const struct task_info *task_info,
                       const char *container, const Ecs__LogConfiguration *logging)
 {
     const char *group = log_group_of_container(logging), *cluster = task_info->cluster->name;
-    scope(text_free) char *stream =
-        group ? log_stream_of_container(logging, container, task_info->task->id) : NULL;
+    const char *id = task_info->task ? task_info->task->id : "*";
+    scope(text_free) char *stream = group ? log_stream_of_container(logging, container, id) : NULL;
 
     if (group)
         return err_up(access_log_stream(access, READ_LOGS, group, stream));
     return err_up(task_info->service
                       ? need_member(access, READ_LOGS, "service", cluster, task_info->service->name)
-                      : need_member(access, READ_LOGS, "task", cluster, task_info->task->id));
+                      : need_member(access, READ_LOGS, "task", cluster, id));
 }
 
 /* `requested` is a container name, or "" for all. */
@@ -178,9 +178,44 @@ static int access_task_logs(struct access *access, const char *id, const char *c
     return err_up(access_any(access));
 }
 
-/* A request that names no task gets no lines, but at most a list of a service's tasks. */
+/* Read a service with its primary deployment's definition, and without a task. Returns 0,
+ * TABLE_ABSENT or -errno. */
+static int read_service_info(struct txn *txn, const char *path, struct task_info *out)
+{
+    scope(deployment_record_free) State__Deployment *deployment = NULL;
+    const size_t len = strcspn(path, "/");
+    scope(text_free) char *cluster = mem_format("%.*s", (int)len, path);
+    int r = name_is_valid(cluster) && path[len] && name_is_valid(path + len + 1)
+                ? table_cluster_by_name(txn, cluster, &out->cluster)
+                : TABLE_ABSENT;
+
+    if (r == 0)
+        r = table_service_by_name(txn, out->cluster->seq, path + len + 1, &out->service);
+    if (r == 0)
+        r = table_deployment(txn, out->service->seq, out->service->primary_deployment_seq,
+                             &deployment);
+    if (r == 0)
+        r = table_task_definition(txn, deployment->family, deployment->revision, &out->definition);
+    return r < 0 ? err_up(r) : r;
+}
+
+int access_service_logs(struct access *access, const void *subject)
+{
+    scope(task_info_fini) struct task_info task_info = {0};
+    int r = subject ? read_service_info(access->txn, subject, &task_info) : TABLE_ABSENT;
+
+    if (r == 0)
+        return err_up(need_containers(access, &task_info, ""));
+    access_action(access, READ_LOGS,
+                  subject ? access_arn(access, "ecs", "service/%s", (const char *)subject) : "*");
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* A request that names no task gets at most a list of a service's tasks, with the last error in
+ * their output. */
 static int need_named(struct access *access, const Ask__Question *question)
 {
+    const char *cluster = requested_cluster(question);
     uint64_t seq;
     int r = id_is_valid(question->task) ? table_task_seq(access->txn, question->task, &seq)
                                         : TABLE_ABSENT;
@@ -189,8 +224,11 @@ static int need_named(struct access *access, const Ask__Question *question)
         return err_up(r);
     if (r == 0 || *question->worker)
         return err_up(access_task_logs(access, question->task, question->container));
-    return err_up(need_member(access, "ecs:DescribeServices", "service",
-                              requested_cluster(question), question->task));
+    r = need_member(access, "ecs:DescribeServices", "service", cluster, question->task);
+    if (r < 0 || !question->logs->list)
+        return err_up(r);
+    return err_up(
+        access_service_logs(access, access_text(access, "%s/%s", cluster, question->task)));
 }
 
 int access_read_task_logs(struct access *access)
@@ -249,5 +287,5 @@ int access_exec_in_task(struct access *access)
                    container_name_of(access, question, task_info.definition));
         r = access_ecs_keys(access, need, cluster);
     }
-    return err_up(r);
+    return err_up(r < 0 ? r : access_task_command(access, task_info.task, task_info.definition));
 }

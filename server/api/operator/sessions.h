@@ -19,3 +19,7 @@ validate_operation validate_session;
 access_collector access_read_task_logs;
 access_collector access_get_task_output;
 access_collector access_exec_in_task;
+
+/* Require the right to read the logs of a service's tasks. The subject is the service's name as
+ * CLUSTER/NAME, or NULL for all services. */
+use_collector access_service_logs;

@@ -722,31 +722,46 @@ int dispatch_add_external_values(const struct dispatch *dispatch, const State__S
     return err_up(r);
 }
 
+static void refuse_start(Worker__Assignment *assignment, const char *problem)
+{
+    if (!assignment->aws_start)
+        assignment->aws_start = (void *)message_new(&worker__aws_start__descriptor);
+    message_set_text(&assignment->aws_start->error, mem_string("ResourceInitializationError"));
+    message_set_text(&assignment->aws_start->problem,
+                     mem_format("unable to pull secrets: %s", problem));
+}
+
 /* Add the secrets for the tasks with this definition, most of which have the same role. */
 static int add_secrets_of(struct assembly *all, const Worker__Definition *definition,
                           bool may_defer)
 {
-    const char *last = NULL;
-    bool any = false;
+    const struct turn *turn = all->dispatch->turn;
+    scope(text_free) char *refusal = NULL;
+    struct secrets_wanted wanted = {0};
     int r = 0;
 
     for (size_t i = 0; i < all->response->n_assignments && r == 0; i++) {
-        const Worker__Assignment *assignment = all->response->assignments[i];
+        Worker__Assignment *assignment = all->response->assignments[i];
         const char *role = task_execution_role(definition->spec, assignment->overrides);
 
         if (assignment->stop || assignment->revision != definition->revision ||
-            strcmp(assignment->family, definition->family) != 0 || (any && is_same(role, last)))
+            strcmp(assignment->family, definition->family) != 0)
             continue;
-        if (may_defer && !dispatch_secrets_fit(definition->spec, all->response)) {
-            append_pointer((void ***)&all->response->deferred, &all->response->n_deferred,
-                           mem_string(assignment->task_id));
-            continue;
+        if (!wanted.definition || !is_same(role, wanted.execution_role)) {
+            if (may_defer && !dispatch_secrets_fit(definition->spec, all->response)) {
+                append_pointer((void ***)&all->response->deferred, &all->response->n_deferred,
+                               mem_string(assignment->task_id));
+                continue;
+            }
+            wanted = (struct secrets_wanted){definition->spec, role};
+            free(steal(refusal));
+            r = dispatch_check_role(turn->txn, all->settings, &wanted, turn->wall_ms, &refusal);
+            if (r == 0)
+                r = dispatch_add_external_values(all->dispatch, all->settings, &wanted,
+                                                 all->response);
         }
-        any = true;
-        last = role;
-        r = dispatch_add_external_values(all->dispatch, all->settings,
-                                         &(struct secrets_wanted){definition->spec, role},
-                                         all->response);
+        if (refusal)
+            refuse_start(assignment, refusal);
     }
     return err_up(r);
 }

@@ -6,12 +6,14 @@
 
 #include "proto/limits/secrets.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/task_rights.h"
 #include "server/api/hooks.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/secretsmanager/value_from.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/logs/firelens.h"
 #include "server/model/task/secret.h"
 #include "server/model/task/secret_file.h"
@@ -153,6 +155,23 @@ int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
         requester.role_arn = wanted->execution_role ? wanted->execution_role : "";
     }
     return err_up(add_all(&requester, wanted->definition, response));
+}
+
+int dispatch_check_role(struct txn *txn, const State__Settings *settings,
+                        const struct secrets_wanted *wanted, uint64_t now_ms, char **out_error)
+{
+    const Ecs__RegisterTaskDefinitionRequest *spec = wanted->definition;
+    struct role_use use = {wanted->execution_role, access_task_values, spec};
+    int r;
+
+    if (settings_are_before(settings, LEVEL_TASK_RIGHTS) ||
+        !(task_definition_uses_secrets(spec) || task_definition_uses_files(spec)))
+        return 0;
+    r = service_role_evaluate(txn, settings, now_ms, use, out_error);
+    use.role = spec->execution_role_arn;
+    if (r > 0) /* As in dispatch_find_role(). */
+        r = service_role_evaluate(txn, settings, now_ms, use, out_error);
+    return r < 0 ? err_up(r) : 0;
 }
 
 bool dispatch_secrets_fit(const Ecs__RegisterTaskDefinitionRequest *definition,

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "server/api/iam/oidc/api.h"
+#include "server/api/operator/sessions.h"
+#include "server/api/redact.h"
 #include "server/api/sts/api.h"
 #include "server/base/err.h"
 #include "server/base/text.h"
@@ -456,18 +458,65 @@ Command__Problem *authorize(struct http_exchange *exchange, const Sts__Session *
     return authorize_once(exchange, session, request, false, &was_stale);
 }
 
-bool authorize_also(struct http_exchange *exchange, const ProtobufCMessage *request)
+static bool is_allowed(struct http_exchange *exchange, const struct operation *other,
+                       const Sts__Session *session, const ProtobufCMessage *request)
 {
     const struct operation *operation = exchange->operation;
     struct audit_record *record = steal(exchange->record);
     scope(problem_free) Command__Problem *problem = NULL;
 
-    exchange->operation = operation_of_request(request->descriptor);
-    problem = authorize(exchange, exchange->session, request);
+    exchange->operation = other;
+    problem = authorize(exchange, session, request);
     audit_record_free(exchange->record);
     exchange->record = record;
     exchange->operation = operation;
     return !problem;
+}
+
+bool authorize_also(struct http_exchange *exchange, const ProtobufCMessage *request)
+{
+    return is_allowed(exchange, operation_of_request(request->descriptor), exchange->session,
+                      request);
+}
+
+/* ---- containers' output */
+
+/* A service has up to 100 events, so the last decision is kept. */
+struct logs_decision {
+    struct http_exchange *exchange;
+    char *service; /* NULL before the first decision; "" for all services. */
+    bool is_allowed;
+};
+
+static int access_subject_logs(struct access *access)
+{
+    return err_up(access_service_logs(access, access->subject));
+}
+
+static bool may_read_logs(void *context, const char *service)
+{
+    struct logs_decision *last = context;
+    struct http_exchange *exchange = last->exchange;
+    struct operation reading = *exchange->operation;
+
+    if (exchange->caller.read_only || text_equals(last->service, service ? service : ""))
+        return last->is_allowed;
+    reading.access = access_subject_logs;
+    exchange->subject = service;
+    last->is_allowed = is_allowed(exchange, &reading, exchange->pending->session, NULL);
+    exchange->subject = NULL;
+    free(last->service);
+    last->service = mem_string(service ? service : "");
+    return last->is_allowed;
+}
+
+void authorize_output(struct http_exchange *exchange, ProtobufCMessage *response)
+{
+    struct logs_decision last = {.exchange = exchange};
+
+    if (has_policies(&exchange->caller) || exchange->caller.read_only)
+        redact_output(response, may_read_logs, &last);
+    free(last.service);
 }
 
 void record_refused(struct http_exchange *exchange, const Sts__Session *session)

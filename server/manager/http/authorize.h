@@ -24,6 +24,10 @@ Command__Problem *authorize(struct http_exchange *exchange, const Sts__Session *
  * not audited. No transaction may be open. */
 bool authorize_also(struct http_exchange *exchange, const ProtobufCMessage *request);
 
+/* Remove containers' output from a rendered response, unless the caller may read their logs
+ * (redact.h). No transaction may be open. */
+void authorize_output(struct http_exchange *exchange, ProtobufCMessage *response);
+
 /* Start the audit record for an authenticated caller whose call was refused before
  * authorization. */
 void record_refused(struct http_exchange *exchange, const Sts__Session *session);

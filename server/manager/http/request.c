@@ -521,7 +521,7 @@ struct response_output {
     struct buffer body;
 };
 
-static void render_and_print(void *context)
+static void render_output(void *context)
 {
     struct response_output *response_output = context;
     struct pending_call *pending = response_output->exchange->pending;
@@ -533,9 +533,15 @@ static void render_and_print(void *context)
         pending->operation->complete(pending->request, pending->response);
     if (pending->rendered == 0 && pending->caller.read_only)
         redact_configuration(pending->response);
-    if (pending->rendered == 0)
-        protocols[response_output->exchange->protocol].print(
-            response_output->exchange, pending->response, &response_output->body);
+}
+
+static void print_output(void *context)
+{
+    struct response_output *response_output = context;
+    const struct http_exchange *exchange = response_output->exchange;
+
+    protocols[exchange->protocol].print(exchange, exchange->pending->response,
+                                        &response_output->body);
 }
 
 static bool reports_conditions(const struct operation *operation)
@@ -555,7 +561,12 @@ static enum MHD_Result answer_rendered(struct http_exchange *exchange)
         response_output.request_errors = request_errors_copy(exchange->api->config.request_errors);
     if (pending->operation->request == &logs__describe_log_groups_request__descriptor)
         response_output.log_sizes = log_service_sizes(exchange->api->config.logs);
-    if (!guard_run(exchange->operation->name, render_and_print, &response_output))
+    if (!guard_run(exchange->operation->name, render_output, &response_output))
+        discard_results(pending);
+    if (pending->rendered == 0) /* This takes a lock, so it is not guarded as a whole. */
+        authorize_output(exchange, pending->response);
+    if (pending->rendered == 0 &&
+        !guard_run(exchange->operation->name, print_output, &response_output))
         discard_results(pending);
     if (reads)
         share_count_render(exchange, began_us);

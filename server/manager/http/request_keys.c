@@ -61,6 +61,7 @@ static void put_time(struct access *access, const Sts__Session *session)
 {
     uint64_t now_ms = core_loop_wall_ms();
 
+    access->now_ms = now_ms;
     if (!access_wants(access, "aws:CurrentTime") && !access_wants(access, "aws:EpochTime") &&
         !access_wants(access, "aws:TokenIssueTime"))
         return;

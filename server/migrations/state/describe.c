@@ -6,6 +6,7 @@
 #include "server/api/elbv2/nodes.h"
 #include "server/api/operator/doctor/api.h"
 #include "server/api/operator/doctor/upgrade.h"
+#include "server/migrations/state/lacking_rights.h"
 #include "server/migrations/state/unchecked_services.h"
 #include "server/migrations/state/unverified_mail.h"
 #include "server/model/task/database_tags.h"
@@ -75,6 +76,13 @@ static int find_unchecked_services(struct upgrade_search *search)
 }
 
 const struct upgrade_change upgrade_changes[] = {
+    {LEVEL_TASK_RIGHTS, find_callers_without_task_rights,
+     "whoever deploys it or runs commands in it needs the rights to what its tasks get",
+     "If that use is intended, run"},
+    {LEVEL_TASK_RIGHTS, find_execution_roles_without_rights,
+     "its tasks do not start, even if a worker's own files have their secrets",
+     "If that use is intended, run"},
+    {LEVEL_SERVICE_ROLES, find_service_roles_without_rights, "its deployments are refused", "Run"},
     {LEVEL_UNMARKED_RECORDS, find_exposed_balancers,
      "it does not answer at floating addresses, because it is internal",
      "If clients use those, give it the tag " FLOATING_TAG "=on now."},

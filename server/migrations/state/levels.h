@@ -86,6 +86,8 @@ enum level_change {
     LEVEL_UNUSED_CERTIFICATES = 4, /* A new ACME certificate is renewed only while it is used. */
     LEVEL_ZONE_DELEGATION = 4,     /* A new public zone inside another waits for its delegation. */
 
+    LEVEL_SERVICE_ROLES = 5,    /* The roles of CodeDeploy and of load balancers are evaluated. */
+    LEVEL_TASK_RIGHTS = 5,      /* Whoever starts a task needs the rights to what it is given. */
     LEVEL_UNMARKED_RECORDS = 5, /* No record marks the level at which it was created (level_5.c). */
     LEVEL_VERIFIED_TLS = 5,     /* Listeners need TLS 1.2; DB members and email verify peers. */
 };

@@ -10,6 +10,7 @@
 #include "server/api/ecs/express/address.h"
 #include "server/api/ecs/express/desired.h"
 #include "server/api/ecs/express/groups.h"
+#include "server/api/ecs/express/infrastructure.h"
 #include "server/api/elbv2/words.h"
 #include "server/model/arn/arn.h"
 #include "server/model/task/task_network.h"
@@ -356,6 +357,8 @@ static int compose_create(struct composing *c)
     if (r == 0 && !c->current.cluster && strcmp(c->cluster, DEFAULT_CLUSTER) != 0)
         r = render_refuse(c->render, COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND,
                           "Cluster not found.");
+    if (r == 0)
+        r = express_check_infrastructure(c->render, c->current.name);
     if (r == 0)
         r = express_desired_read(c->render, &c->current, true, &params, &c->desired);
     if (r == 0)

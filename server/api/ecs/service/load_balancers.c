@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/limits/ecs.h"
+#include "server/api/ecs/api.h"
 #include "server/api/ecs/deployment/shift_source.h"
 #include "server/api/ecs/express/express.h"
 #include "server/api/ecs/service/apply.h"
@@ -11,6 +12,7 @@
 #include "server/api/ecs/service/service.h"
 #include "server/api/elbv2/listener/forward_share.h"
 #include "server/api/elbv2/targets.h"
+#include "server/api/iam/service_role.h"
 #include "server/base/mem.h"
 #include "server/model/task/task_definition.h"
 #include "server/model/task/task_network.h"
@@ -220,7 +222,7 @@ static int check_container(struct apply *a, const Ecs__LoadBalancer *balancer,
 }
 
 /* ECS's limit applies unless all groups are CHECKED_BY_TASK, which ECS does not have. */
-static int check_count(struct apply *a, struct load_balancers balancers)
+static int check_balancer_count(struct apply *a, struct load_balancers balancers)
 {
     for (size_t i = 0; balancers.count > LIMIT_LOAD_BALANCERS && i < balancers.count; i++) {
         scope(target_group_record_free) State__TargetGroup *group = NULL;
@@ -236,6 +238,24 @@ static int check_count(struct apply *a, struct load_balancers balancers)
     return 0;
 }
 
+static int check_role(struct apply *a, const Ecs__AdvancedConfiguration *advanced)
+{
+    scope(text_free) char *error = NULL;
+    const State__Settings *settings;
+    int r;
+
+    if (!advanced || apply_is_before(a, LEVEL_SERVICE_ROLES))
+        return 0;
+    r = apply_settings(a, &settings);
+    if (r == 0)
+        r = service_role_evaluate(
+            a->txn, settings, a->now_ms,
+            (struct role_use){advanced->role_arn, access_listener_rules, advanced}, &error);
+    if (error)
+        return apply_refuse(a, INVALID, "%s. " VERIFY_SERVICE_ROLE, error);
+    return r < 0 ? err_up(r) : 0;
+}
+
 int load_balancers_check(struct apply *a, struct load_balancers balancers,
                          const State__TaskDefinition *definition)
 {
@@ -243,7 +263,7 @@ int load_balancers_check(struct apply *a, struct load_balancers balancers,
 
     if (!definition->spec || apply_is_before(a, LEVEL_LOAD_BALANCERS))
         return 0;
-    r = check_count(a, balancers);
+    r = check_balancer_count(a, balancers);
     for (size_t i = 0; i < balancers.count && r == 0; i++) {
         if (!balancers.items[i]->target_group_arn || !balancers.items[i]->container_name)
             return apply_refuse(a, INVALID,
@@ -251,6 +271,8 @@ int load_balancers_check(struct apply *a, struct load_balancers balancers,
         r = check_groups(a, balancers.items[i], definition->spec);
         if (r == 0)
             r = check_container(a, balancers.items[i], definition->spec);
+        if (r == 0)
+            r = check_role(a, balancers.items[i]->advanced_configuration);
     }
     return out_up(r);
 }

@@ -35,7 +35,7 @@ int load_balancers_check_update(struct apply *a, const State__Service *service,
 int load_balancers_check_strategy(struct apply *a, struct load_balancers balancers,
                                   const Ecs__DeploymentConfiguration *configuration);
 
-/* Refuse load balancers whose target groups or rules do not exist or are not used by a listener, or
- * that do not match the task definition. */
+/* Refuse load balancers whose target groups or rules do not exist or are not used by a listener,
+ * that do not match the task definition, or whose role may not change their rules. */
 int load_balancers_check(struct apply *a, struct load_balancers balancers,
                          const State__TaskDefinition *definition);

@@ -43,6 +43,8 @@ int last_deployments(struct render *render, const State__DeploymentGroup *group,
 
 /* IAM permissions that the operations require (access.h). */
 access_collector access_code_deploy;
+/* What a group's role needs to deploy. The subject is the group's spec. */
+use_collector access_group_deployments;
 
 /* Apply a command from the Raft log to the tables (state/apply_internal.h). */
 command_applier apply_change_code_deploy;

@@ -12,7 +12,9 @@
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/listener/forward_share.h"
+#include "server/api/iam/service_role.h"
 #include "server/model/arn/arn.h"
+#include "server/services/codedeploy/api/api.h"
 #include "server/services/codedeploy/api/apply.h"
 #include "server/services/codedeploy/api/group.h"
 #include "server/services/codedeploy/api/names.h"
@@ -174,6 +176,21 @@ static int check_idle(struct apply *a, const State__Service *service, const char
                         group, record->code_deployment_id);
 }
 
+static int check_role(struct apply *a, const Codedeploy__CreateDeploymentGroupRequest *spec)
+{
+    const struct role_use use = {spec->service_role_arn, access_group_deployments, spec};
+    scope(text_free) char *error = NULL;
+    const State__Settings *settings;
+    int r = apply_settings(a, &settings);
+
+    if (r == 0 && !apply_is_before(a, LEVEL_SERVICE_ROLES))
+        r = service_role_evaluate(a->txn, settings, a->now_ms, use, &error);
+    if (error)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
+                            "The deployment group's service role cannot deploy: %s", error);
+    return r < 0 ? err_up(r) : 0;
+}
+
 static int roll_out(struct apply *a, struct loaded *service, const Command__ChangeCodeDeploy *body,
                     const Codedeploy__CreateDeploymentGroupRequest *spec)
 {
@@ -263,6 +280,8 @@ int create_code_deployment(struct apply *a, const Command__ChangeCodeDeploy *bod
     r = check_body(a, body, (const Codedeploy__CreateDeploymentGroupRequest *)spec);
     if (r == 0)
         r = find_group_service(a, group->spec, &service);
+    if (r == 0)
+        r = check_role(a, group->spec);
     if (r == 0)
         r = check_idle(a, service->service, group->spec->deployment_group_name);
     if (r == 0)

@@ -1,12 +1,16 @@
 /*
- * Requires ecr:BatchGetImage of a caller whose containers would get a project's stored files: an
- * image below STORED_PREFIX that is used as a file (format:image), or a stored image without a tag.
- * Checking the pull is not enough, because tasks without an execution role may pull any image.
+ * Requires ecr:BatchGetImage of a caller whose tasks would get an image of the cluster's registry
+ * without an execution role, because those pull as the account (ecs/task_rights.h).
+ *
+ * Even with a role, it is required for a project's stored files in a new definition: an image below
+ * STORED_PREFIX that is used as a file (format:image), or a stored image without a tag.
  */
 #include "server/api/hooks.h"
+#include "server/api/ecs/task_rights.h"
 
 #include <string.h>
 
+#include "server/api/operator/settings/stored.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -27,63 +31,65 @@ static int need_unless_built(struct access *access, const char *repository, cons
     return err_up(r);
 }
 
-/* `pin` is the value of IMAGE_DIGEST_LABEL, or NULL. */
-static int need_image(struct access *access, const char *image, const char *pin, bool is_file)
+/* Managers know their own addresses only when they send a task its login (manager/logins.h). So an
+ * image counts if its repository exists here, or if its host may be the registry's, where that
+ * repository could be created later. */
+static int may_be_own(struct access *access, const char *image, const char *repository, bool *out)
+{
+    const char *host = access_text(access, "%.*s", (int)strcspn(image, "/"), image);
+    scope(text_free) char *aws_host = registry_host(access->settings, NULL);
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    const Operator__StoredSetting *name;
+    int r = stored_settings_get(access->txn, &stored);
+
+    if (r < 0)
+        return err_up(r);
+    name = stored_settings_find(stored, "registry-name");
+    r = table_has(access->txn, &repository_table, key_text(repository));
+    *out = r == 0 || strchr(host, ':') || text_equals(host, aws_host) ||
+           (name && text_equals(host, name->value));
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* `container` is NULL if the image is used as a file. */
+static int need_image(struct access *access, const struct task_rights *task, const char *image,
+                      const Ecs__ContainerDefinition *container)
 {
     const char *path = image ? strchr(image, '/') : NULL, *at = image ? strchr(image, '@') : NULL;
+    const char *pin = container ? docker_label(container, IMAGE_DIGEST_LABEL) : NULL;
     const char *digest = at ? at + 1 : pin;
     scope(text_free) char *name =
         path ? mem_format("%.*s", (int)strcspn(path + 1, ":@"), path + 1) : NULL;
+    bool is_stored, is_needed;
+    int r = 0;
 
-    if (!name || !repository_name_is_valid(name) || !text_starts_with(name, STORED_PREFIX))
+    if (!name || !repository_name_is_valid(name))
         return 0;
-    if (is_file)
-        return err_up(access_repository_action(access, "ecr:BatchGetImage", name));
-    return digest && image_digest_is_valid(digest) ? err_up(need_unless_built(access, name, digest))
-                                                   : 0;
-}
-
-static int need_images(struct access *access, const char *image, const char *pin,
-                       Ecs__Secret *const *secrets, size_t count)
-{
-    int r = need_image(access, image, pin, false);
-
-    for (size_t i = 0; i < count && r == 0; i++)
-        r = need_image(access, secret_file_image(secrets[i]), NULL, true);
+    is_stored = task->is_new && text_starts_with(name, STORED_PREFIX);
+    is_needed = is_stored && !container;
+    if (!is_needed && task->checks_images && !(container && container->repository_credentials))
+        r = may_be_own(access, image, name, &is_needed);
+    if (r == 0 && is_needed)
+        r = access_repository_action(access, "ecr:BatchGetImage", name);
+    else if (r == 0 && is_stored && digest && image_digest_is_valid(digest))
+        r = need_unless_built(access, name, digest);
     return err_up(r);
 }
 
-static const Ecs__ExpressGatewayContainer *express_container(const ProtobufCMessage *request)
+static int need_images(struct access *access, const struct task_rights *task)
 {
-    if (request->descriptor == &ecs__create_express_gateway_service_request__descriptor)
-        return ((const Ecs__CreateExpressGatewayServiceRequest *)request)->primary_container;
-    if (request->descriptor == &ecs__update_express_gateway_service_request__descriptor)
-        return ((const Ecs__UpdateExpressGatewayServiceRequest *)request)->primary_container;
-    return NULL;
-}
-
-static int access_stored_files(struct access *access)
-{
-    const Ecs__RegisterTaskDefinitionRequest *definition = (const void *)access->request;
-    const Ecs__ExpressGatewayContainer *express =
-        access->request ? express_container(access->request) : NULL;
     int r = 0;
 
-    if (express)
-        return err_up(
-            need_images(access, express->image, NULL, express->secrets, express->n_secrets));
-    if (!definition ||
-        access->request->descriptor != &ecs__register_task_definition_request__descriptor)
-        return 0;
-    for (size_t i = 0; i < definition->n_container_definitions && r == 0; i++) {
-        const Ecs__ContainerDefinition *container = definition->container_definitions[i];
+    for (size_t i = 0; i < task->spec->n_container_definitions && r == 0; i++) {
+        const Ecs__ContainerDefinition *container = task->spec->container_definitions[i];
 
-        r = need_images(access, container->image, docker_label(container, IMAGE_DIGEST_LABEL),
-                        container->secrets, container->n_secrets);
+        r = need_image(access, task, container->image, container);
+        for (size_t j = 0; j < container->n_secrets && r == 0; j++)
+            r = need_image(access, task, secret_file_image(container->secrets[j]), NULL);
     }
     return err_up(r);
 }
 
 const struct hooks ecr_hooks = {
-    .access_implied = access_stored_files,
+    .access_task = need_images,
 };

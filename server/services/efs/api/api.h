@@ -29,6 +29,9 @@ int render_mount_targets(struct render *render);
 
 command_applier apply_change_file_system;
 access_collector access_efs, access_create_file_system;
+/* The hook `access_task`. */
+struct task_rights;
+int access_task_file_systems(struct access *access, const struct task_rights *task);
 
 /* Have a directory of the pool erased like a deleted file system. */
 int efs_erase_directory(struct apply *a, const char *id);

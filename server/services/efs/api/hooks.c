@@ -79,6 +79,7 @@ static int inspect_services(const struct render *render, Operator__Inspection *i
 const struct hooks efs_hooks = {
     .volumes_reported = apply_file_system_erased,
     .pool_directory_unused = efs_erase_directory,
+    .access_task = access_task_file_systems,
     .network_users = &network_users,
     .inspect = inspect_services,
 };

@@ -1,5 +1,6 @@
 /* The permissions that EventBridge operations need: the rule, bus, connection or destination that a
  * request names, and iam:PassRole for the roles that it passes to targets. */
+#include "server/api/ecs/api.h"
 #include "server/api/logs/api.h"
 #include "server/api/logs/names.h"
 #include "server/model/arn/arn.h"
@@ -83,6 +84,16 @@ int access_put_event_rule(struct access *access)
     return err_up(access_pass_role(access, access_member(access, "role_arn"), EVENTS_PRINCIPAL));
 }
 
+int access_target_task(struct access *access, const Events__Target *target)
+{
+    const Events__EcsParameters *task = target->ecs_parameters;
+    bool has_input = text_or(target->input, NULL) || text_or(target->input_path, NULL) ||
+                     target->input_transformer;
+
+    return task ? err_up(access_definition_target(access, task->task_definition_arn, has_input))
+                : 0;
+}
+
 /* Log groups have no resource policies in Cais, so a caller that names one must be allowed to write
  * to it. */
 static int need_target(struct access *access, const State__EventRule *rule, const char *rule_name,
@@ -124,6 +135,8 @@ int access_put_targets(struct access *access)
         access_key(access, need, "events:TargetArn",
                    own_target_arn(access, request->targets[i]->arn));
         r = need_target(access, rule, request->rule, request->targets[i]);
+        if (r == 0)
+            r = access_target_task(access, request->targets[i]);
     }
     return err_up(r);
 }

@@ -68,3 +68,6 @@ int named_page_open(struct page *page, struct render *render, const char *token,
 
 /* Name the rules and schedules that may not invoke a target. */
 int inspect_event_targets(const struct render *render, Operator__Inspection *inspection);
+
+/* Require the rights to what the tasks of a target are given, if it starts any. */
+int access_target_task(struct access *access, const Events__Target *target);

@@ -107,12 +107,9 @@ static int need_point_in_time(struct access *access, const char *action)
  * caller must be allowed to run that, and to change the instance with this ARN, if there is one. */
 static int need_definition(struct access *access, const char *arn)
 {
-    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     const char *text = db_named_definition(access->request);
-    int r = text ? access_definition_start(access, text, &definition) : 0;
+    int r = text ? access_definition_start(access, text) : 0;
 
-    if (r == 0 && definition && definition->spec)
-        r = access_db_definition(access, definition->spec);
     if (r == 0 && text && arn && db_kind_of_arn(arn) == &db_instances)
         r = access_db(access, "rds:ModifyDBInstance", &db_instances, arn);
     return err_up(r);

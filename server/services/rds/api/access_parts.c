@@ -10,13 +10,13 @@
 #include "server/api/cloudmap/names.h"
 #include "server/api/cloudmap/tables.h"
 #include "server/api/ecs/tables.h"
+#include "server/api/ecs/task_rights.h"
 #include "server/api/operator/settings/stored.h"
 #include "server/api/text.h"
 #include "server/base/text.h"
 #include "server/model/arn/arn.h"
 #include "server/model/task/lab_encryption.h"
 #include "server/model/task/secret.h"
-#include "server/services/codedeploy/api/app_spec.h"
 #include "server/services/efs/api/tables.h"
 #include "server/services/rds/api/api.h"
 
@@ -174,30 +174,12 @@ int access_db_definition(struct access *access, const Ecs__RegisterTaskDefinitio
     return err_up(r);
 }
 
-/* A definition is checked again when it is started, since anybody may have registered it. */
-static int guard_start(struct access *access, const char *text)
+/* No role replaces the caller here, and a rule's role is checked at each start. */
+int access_db_task_rights(struct access *access, const struct task_rights *task)
 {
-    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
-    scope(text_free) char *family = NULL;
-    uint32_t revision;
-    int r = guard_name(access, text);
+    int r = guard_name(access, text_or(task->spec->family, ""));
 
-    if (r < 0 || arn_parse_task_definition(text, &family, &revision) != 0)
-        return err_up(r);
-    r = revision ? table_task_definition(access->txn, family, revision, &definition)
-                 : table_task_definition_newest(access->txn, family, &definition);
-    if (r == 0 && definition->spec)
-        r = access_db_definition(access, definition->spec);
-    return r < 0 ? err_up(r) : 0;
-}
-
-static int guard_app_spec(struct access *access, const char *text)
-{
-    scope(text_free) char *problem = NULL;
-    Command__AppSpec *spec = app_spec_read(text_bytes(text), &problem);
-    scope(message_free) ProtobufCMessage *owned = (ProtobufCMessage *)spec;
-
-    return owned ? err_up(guard_start(access, text_or(spec->task_definition, ""))) : 0;
+    return err_up(r < 0 ? r : access_db_definition(access, task->spec));
 }
 
 /* The definition counts too: a task that creates or erases a Multi-AZ instance mounts the other
@@ -205,14 +187,20 @@ static int guard_app_spec(struct access *access, const char *text)
 int access_db_task(struct access *access, const char *arn)
 {
     scope(task_record_free) State__Task *task = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     const char *id = strrchr(arn, '/');
     uint64_t seq;
     int r = id && id_is_valid(id + 1) ? table_task_seq(access->txn, id + 1, &seq) : TABLE_ABSENT;
 
     if (r == 0)
         r = table_task(access->txn, seq, &task);
-    if (r == 0 && text_starts_with(task->family, DB_PART_PREFIX))
-        r = guard_start(access, access_text(access, "%s:%u", task->family, task->revision));
+    if (r != 0 || !text_starts_with(task->family, DB_PART_PREFIX))
+        return r < 0 ? err_up(r) : 0;
+    r = guard_name(access, task->family);
+    if (r == 0)
+        r = table_task_definition(access->txn, task->family, task->revision, &definition);
+    if (r == 0 && definition->spec)
+        r = access_db_definition(access, definition->spec);
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -302,22 +290,15 @@ static int guard_request(struct access *access)
     } members[] = {
         {"cais", "name", guard_name},
         {"codedeploy", "ecs_services.service_name", guard_name},
-        {"codedeploy", "revision.app_spec_content.content", guard_app_spec},
         {"ecs", "service_connect_configuration.namespace", guard_namespace},
         {"ecs", "service_connect_defaults.namespace", guard_namespace},
         {"ecs", "service_registries.registry_arn", guard_discovery},
-        {"ecs", "task_definition", guard_start},
-        {"ecs", "task_definition_arn", guard_start},
+        {"ecs", "task_definition", guard_name},
         {"servicediscovery", "name", guard_namespace},
     };
-    const ProtobufCMessageDescriptor *type = access->request->descriptor;
     const char *const *values;
     int r = 0;
 
-    if (type == &ecs__register_task_definition_request__descriptor)
-        return err_up(access_db_definition(access, (const void *)access->request));
-    if (type == &ecs__deregister_task_definition_request__descriptor)
-        return err_up(guard_name(access, text_or(access_member(access, "task_definition"), "")));
     for (size_t i = 0; i < sizeof members / sizeof *members; i++)
         if (text_equals(members[i].service, access->operation->api->service))
             for (access_values(access, members[i].path, &values); *values && r == 0; values++)

@@ -43,6 +43,9 @@ int access_db(struct access *access, const char *action, const struct db_kind *k
 access_collector access_db_parts;
 /* Add those needs for controlling the task with this ARN. There are none for other tasks. */
 int access_db_task(struct access *access, const char *arn);
+/* The hook `access_task`. */
+struct task_rights;
+int access_db_task_rights(struct access *access, const struct task_rights *task);
 /* Add those for starting tasks of a definition, or only those for its volumes. */
 int access_db_definition(struct access *access, const Ecs__RegisterTaskDefinitionRequest *spec);
 int access_db_volumes(struct access *access, const Ecs__RegisterTaskDefinitionRequest *spec);

@@ -87,6 +87,7 @@ const struct hooks rds_hooks = {
     .revision_creating = db_pin_image,
     .volumes_reported = db_record_uploads,
     .order_volume = db_order_archive,
+    .access_task = access_db_task_rights,
     .access_implied = access_db_parts,
     .network_users = &network_users,
     .extend_layout = db_add_member_groups,

@@ -1,8 +1,10 @@
 /* The permissions that EventBridge Scheduler operations need: the schedule or group that a request
  * names, with the group's tags, and iam:PassRole for the target's role. */
 #include "proto/codec/message.h"
+#include "server/services/events/api/api.h"
 #include "server/services/events/api/scheduler/api.h"
 #include "server/services/events/api/tables.h"
+#include "server/services/events/api/targets/target.h"
 
 static int need_with_tags(struct access *access, const char *resource, const char *group_name)
 {
@@ -22,14 +24,17 @@ int access_schedule(struct access *access)
     const Scheduler__Target *target =
         field ? message_const_member(access->request, Scheduler__Target *, field->offset) : NULL;
     const char *group = text_or(access_member(access, "group_name"), DEFAULT_GROUP);
+    scope(event_target_free) Events__Target *common = NULL;
     int r = need_with_tags(
         access,
         access_arn(access, "scheduler", "schedule/%s/%s", group, access_member(access, "name")),
         group);
 
-    if (r == 0 && target)
-        r = access_pass_role(access, target->role_arn, SCHEDULER_PRINCIPAL);
-    return err_up(r);
+    if (r < 0 || !target)
+        return err_up(r);
+    common = target_of_schedule(target);
+    r = access_pass_role(access, target->role_arn, SCHEDULER_PRINCIPAL);
+    return err_up(r < 0 ? r : access_target_task(access, common));
 }
 
 int access_schedule_group(struct access *access)

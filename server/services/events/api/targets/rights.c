@@ -152,7 +152,8 @@ static int role_refusal(const struct target_rights *rights, const ProtobufCMessa
     struct access access = {.operation = request ? operation_of_request(request->descriptor) : NULL,
                             .request = request,
                             .settings = rights->settings,
-                            .txn = rights->txn};
+                            .txn = rights->txn,
+                            .is_invocation = true};
     int r = find_needs(rights->backlog, &access);
 
     if (r == 0)

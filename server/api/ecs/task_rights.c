@@ -1,0 +1,171 @@
+#include "server/api/ecs/task_rights.h"
+
+#include "server/api/ecs/api.h"
+#include "server/api/ecs/task/task_role.h"
+#include "server/api/hooks.h"
+#include "server/api/iam/service_role.h"
+#include "server/api/secretsmanager/api.h"
+#include "server/api/ssm/api.h"
+#include "server/api/ssm/tables.h"
+#include "server/api/text.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
+#include "server/migrations/state/levels.h"
+#include "server/model/arn/arn.h"
+#include "server/model/logs/firelens.h"
+#include "server/model/task/secret.h"
+#include "server/model/task/secret_file.h"
+#include "server/model/task/volume.h"
+#include "server/services/s3/api/api.h"
+
+/* ---- what workers fetch */
+
+int access_value(struct access *access, const char *value_from)
+{
+    scope(secret_reference_fini) struct secret_reference reference = {0};
+    State__Parameter *parameter = NULL;
+    int r = 0;
+
+    secret_reference_read(value_from, &reference);
+    if (!reference.is_arn)
+        r = parameter_find(access->txn, value_from, &parameter);
+    if (!reference.is_arn && (r == 0 || reference.is_parameter))
+        r = access_parameter(access, "ssm:GetParameters", value_from);
+    else if (r >= 0)
+        r = access_secret(access, "secretsmanager:GetSecretValue", value_from);
+    if (parameter)
+        state__parameter__free_unpacked(parameter, NULL);
+    return r < 0 ? err_up(r) : 0;
+}
+
+static int need_secrets(struct access *access, Ecs__Secret *const *secrets, size_t count,
+                        const Ecs__RepositoryCredentials *registry)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < count && r == 0; i++)
+        if (secrets[i]->value_from && !secret_file_image(secrets[i]))
+            r = access_value(access, secrets[i]->value_from);
+    if (registry && registry->credentials_parameter && r == 0)
+        r = access_value(access, registry->credentials_parameter);
+    return err_up(r);
+}
+
+static int need_file(struct access *access, const char *arn)
+{
+    const char *object = arn ? arn_resource_part(arn, "s3") : NULL;
+
+    return object ? err_up(access_s3_file(access, object)) : 0;
+}
+
+/* Require access to the files and secrets that workers fetch for a container. */
+static int need_fetched(struct access *access, const Ecs__ContainerDefinition *container)
+{
+    const Ecs__LogConfiguration *logging = firelens_logging(container);
+    int r = 0;
+
+    for (size_t i = 0; i < container->n_environment_files && r == 0; i++)
+        r = need_file(access, container->environment_files[i]->value);
+    if (r == 0)
+        r = need_file(access, firelens_object(container));
+    if (r == 0)
+        r = need_secrets(access, container->secrets, container->n_secrets,
+                         container->repository_credentials);
+    if (r == 0 && logging)
+        r = need_secrets(access, logging->secret_options, logging->n_secret_options, NULL);
+    return err_up(r);
+}
+
+int access_task_values(struct access *access, const void *subject)
+{
+    const Ecs__RegisterTaskDefinitionRequest *spec = subject;
+    int r = 0;
+
+    for (size_t i = 0; i < spec->n_container_definitions && r == 0; i++)
+        r = need_fetched(access, spec->container_definitions[i]);
+    return err_up(r);
+}
+
+/* ---- what tasks mount */
+
+int access_task_mount(struct access *access, const struct task_rights *task, use_collector *collect,
+                      const void *subject)
+{
+    const char *const roles[] = {task->execution_role, task->task_role};
+
+    if (!task->checks_mounts)
+        return 0;
+    for (size_t i = 0; i < sizeof roles / sizeof *roles && !task->may_lose_roles; i++) {
+        scope(text_free) char *error = NULL;
+        int r = service_role_evaluate(access->txn, access->settings, access->now_ms,
+                                      (struct role_use){roles[i], collect, subject}, &error);
+
+        if (r <= 0 && !error)
+            return err_up(r);
+    }
+    return err_up(collect(access, subject));
+}
+
+/* A name stands for the volumes of all clusters and members, since a definition names neither. */
+static int need_volume(struct access *access, const void *name)
+{
+    access_action(access, MOUNT_VOLUME,
+                  access_arn(access, "cais", "volume/%s", (const char *)name));
+    return 0;
+}
+
+static int need_volumes(struct access *access, const struct task_rights *task)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < task->spec->n_volumes && r == 0; i++) {
+        const Ecs__Volume *volume = task->spec->volumes[i];
+
+        if (volume_is_shared(volume))
+            r = access_task_mount(access, task, need_volume, text_or(volume->name, ""));
+    }
+    return err_up(r);
+}
+
+/* ---- a whole task */
+
+struct task_rights task_rights_of(const Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    return (struct task_rights){.spec = spec,
+                                .execution_role = spec ? spec->execution_role_arn : NULL,
+                                .task_role = spec ? spec->task_role_arn : NULL};
+}
+
+int access_task_rights(struct access *access, struct task_rights task)
+{
+    const bool is_enforced = !settings_are_before(access->settings, LEVEL_TASK_RIGHTS);
+    scope(identity_record_free) State__Identity *role = NULL;
+    int r = task.spec ? task_role(access->txn, text_or(task.execution_role, ""), &role) : 0;
+    bool checks_values;
+
+    if (r < 0 || !task.spec)
+        return err_up(r);
+    task.checks_mounts = is_enforced && !access->is_invocation;
+    checks_values = !role && (task.checks_mounts || task.is_new);
+    task.checks_images = is_enforced && checks_values;
+    r = checks_values ? access_task_values(access, task.spec) : 0;
+    if (r == 0)
+        r = HOOKS_CALL(access_task, access, &task);
+    return err_up(r < 0 ? r : need_volumes(access, &task));
+}
+
+void access_any_task_rights(struct access *access)
+{
+    static const char *const actions[] = {"secretsmanager:GetSecretValue",
+                                          "ssm:GetParameters",
+                                          "s3:GetObject",
+                                          "ecr:BatchGetImage",
+                                          "elasticfilesystem:ClientMount",
+                                          "elasticfilesystem:ClientWrite",
+                                          MOUNT_VOLUME};
+
+    if (settings_are_before(access->settings, LEVEL_TASK_RIGHTS))
+        return;
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
+        access_action(access, actions[i], "*");
+}
