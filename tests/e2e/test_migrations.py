@@ -213,6 +213,7 @@ def test_a_service_with_an_unchecked_secret_starts_tasks_only_of_a_new_revision(
     harness.wait_until("the doctor no longer names it", lambda: not is_reported())
 
 
+@pytest.mark.slow
 def test_the_doctor_s_command_gives_a_user_the_right_to_a_stored_definition_s_secret(fourth):
     def fixes():
         findings = json.loads(fourth.run_cais("m1", "doctor", "--json", check=False))["findings"]

@@ -138,8 +138,9 @@ def test_environment_files_come_from_the_store(lab, s3):
     assert task["containers"][0].get("exitCode") == 1, task  # The file is read again.
     holders = subprocess.run(["grep", "-rl", "salad", lab.directory], stdout=subprocess.PIPE, text=True).stdout.split()
     assert {pathlib.Path(path).name for path in holders} <= {"spec"}  # That file also holds the task's other variables.
-    for role, key, why in ((may_not, "a b/ü+%41.env", "AccessDenied: "), (may, "none.env", "NoSuchKey: "),
-                           (may, "large.env", "it is too large")):
+    task = environment_task(lab, "environment", may_not, "a b/ü+%41.env")
+    assert task["stopCode"] == "TaskFailedToStart" and "not authorized to perform: s3:GetObject" in task["stoppedReason"], task
+    for role, key, why in ((may, "none.env", "NoSuchKey: "), (may, "large.env", "it is too large")):
         task = environment_task(lab, "environment", role, key)
         assert task["stopCode"] == "TaskFailedToStart"
         assert task["stoppedReason"].startswith(f"ResourceInitializationError: environment file ready/{key}: {why}"), task
