@@ -1,8 +1,13 @@
 /* Probes the ports of other machines, and the MTU on the way there. */
+#include <netinet/in.h>
+
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/machine_checks/inspect.h"
 #include "server/machine_checks/probe.h"
+#include "server/machine_checks/tunnels.h"
+#include "server/model/task/task_network.h"
+#include "storage/files/file.h"
 
 /* Allows for a lost SYN, and is well below the time that a manager has to respond. */
 enum { TIMEOUT_MS = 2100 };
@@ -142,12 +147,56 @@ static void report_route(Operator__Inspection *inspection, const Operator__Inspe
     scope(text_free) char *fix =
         gateway->first
             ? mem_format("Let WireGuard (%d/udp) pass between the machines.", gateway->first)
-            : mem_string("Let 10.64.0.0/10 pass between the machines, or run all "
-                         "workers with --overlay always.");
+            : mem_string("Let 10.64.0.0/10 pass between the machines, or set "
+                         "task-encryption to on.");
 
     inspection_add(inspection, &(struct finding_kind){SEVERITY_PROBLEM, "route", fix},
                    gateway->owner, "it responds to ping, but not at %s in its tasks' network",
                    gateway->host);
+}
+
+/* A worker's own routes have its gateway as their source. */
+static void inspect_bypass(Operator__Inspection *inspection, const Operator__InspectedPort *gateway,
+                           const struct sockaddr_storage *to)
+{
+    static const struct finding_kind kind = {
+        SEVERITY_RISK, "overlay", "Remove your own routes to its subnet, on both machines."};
+    scope(file_close) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    struct sockaddr_in from = {0};
+
+    if (fd >= 0 && connect(fd, (const struct sockaddr *)to, sizeof *to) == 0 &&
+        getsockname(fd, (struct sockaddr *)&from, &(socklen_t){sizeof from}) == 0 &&
+        !vpc_has_address(ntohl(from.sin_addr.s_addr)))
+        inspection_add_production(inspection, &kind, gateway->owner,
+                                  "the route to its tasks bypasses the overlay");
+}
+
+/* The outbound UDP ports are those of tunnels that carry no traffic yet. */
+static void inspect_tunnels(Operator__Inspection *inspection, const struct ifaddrs *own)
+{
+    static const struct finding_kind kind = {
+        SEVERITY_RISK, "overlay",
+        "Let that port pass between the machines. To go without encryption, run `cais settings set "
+        "task-encryption=off`."};
+    scope(buffer_fini) struct buffer tunnels = {0};
+    bool has_read = false;
+
+    for (size_t i = 0; i < inspection->n_outbound; i++) {
+        const Operator__InspectedPort *port = inspection->outbound[i];
+        struct sockaddr_storage to;
+
+        if (!text_equals(port->protocol, "udp") || !probe_resolve(port->host, 0, &to) ||
+            own_interface_of(own, &to))
+            continue;
+        if (!has_read)
+            tunnels_read(&tunnels);
+        has_read = true;
+        if (!tunnels_reach(&tunnels, port->host))
+            inspection_add(
+                inspection, &kind, port->owner,
+                "WireGuard does not respond at %d/udp, so tasks' traffic cannot be encrypted",
+                port->first);
+    }
 }
 
 void inspect_paths(Operator__Inspection *inspection)
@@ -173,6 +222,8 @@ void inspect_paths(Operator__Inspection *inspection)
         if (!port->shared && !inspected_port_cost(port) && !has_host(&paths, port->host) &&
             !own_interface_of(own, &to))
             add_probe(&paths, PROBE_MTU, &to, port);
+        if (text_equals(port->protocol, "icmp") && port->first)
+            inspect_bypass(inspection, port, &to);
         if (text_equals(port->protocol, "tcp"))
             add_probe(&paths, PROBE_CONNECT, &to, port);
     }
@@ -186,6 +237,7 @@ void inspect_paths(Operator__Inspection *inspection)
             report_optional_port(inspection, &paths.probes[i], paths.ports[i]);
         else
             report_port(inspection, &paths.probes[i], paths.ports[i]);
+    inspect_tunnels(inspection, own);
     free(paths.probes);
     free(paths.ports);
 }

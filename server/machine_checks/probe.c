@@ -49,6 +49,7 @@ static int open_tcp(const struct probe *probe)
         return fd;
     set_option(fd, IPPROTO_TCP, TCP_QUICKACK, 0); /* Delays the handshake's ACK by 200 ms. */
     set_option(fd, ip_level(probe), is_ipv6(probe) ? IPV6_RECVERR : IP_RECVERR, 1);
+    set_option(fd, IPPROTO_IP, IP_TTL, PROBE_TTL);
     setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
     return fd;
 }

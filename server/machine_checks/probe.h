@@ -37,7 +37,12 @@ struct probe {
     int mtu;
 };
 
-enum { PROBES_AT_ONCE = 512 };
+enum {
+    PROBES_AT_ONCE = 512,
+    /* Workers recognize PROBE_CONNECT by this unusual TTL, and let it bypass the overlay, so that
+     * it tests the path of clients. */
+    PROBE_TTL = 200,
+};
 
 /* Set the results. Takes at most `timeout_ms` for each PROBES_AT_ONCE. */
 void probes_run(struct probe *probes, size_t count, unsigned timeout_ms);

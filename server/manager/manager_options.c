@@ -299,6 +299,10 @@ const struct flag manager_flags[] = {
     {"rds-backup-secret", "NAME",
      "the secret with the password and credentials for --rds-backups [a generated password]",
      FIELD(rds.backup_secret)},
+    {"task-encryption", "MODE",
+     "encrypt tasks' traffic between machines: on; off, except across routers; or when-ready, "
+     "which becomes on once all workers have tried their tunnels [on]",
+     FIELD(task_encryption)},
     {"capacity-command", "COMMAND",
      "adds and removes machines for capacity providers with managed scaling; it gets the arguments "
      "`grow CLUSTER POOL COUNT` or `remove CLUSTER POOL WORKER` [none]",
@@ -459,10 +463,20 @@ static char *check_rds(const struct manager_options *options)
     return NULL;
 }
 
+static char *check_task_encryption(const struct manager_options *options)
+{
+    static const char *const modes[] = {"on", "off", "when-ready", NULL};
+
+    return options->task_encryption && !text_in_list(options->task_encryption, modes)
+               ? mem_string("--task-encryption must be on, off or when-ready")
+               : NULL;
+}
+
 char *manager_options_check_settings(const struct manager_options *options)
 {
     static char *(*const checks[])(const struct manager_options *) = {
-        check_registry, check_s3, check_prometheus, check_https, check_acme, check_rds};
+        check_registry, check_s3,  check_prometheus,     check_https,
+        check_acme,     check_rds, check_task_encryption};
     char *error = backup_options_plan(&options->backup, NULL);
 
     for (size_t i = 0; i < sizeof checks / sizeof *checks && !error; i++)

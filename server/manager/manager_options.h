@@ -111,6 +111,7 @@ struct manager_options {
         const char *cluster, *postgres, *mysql, *mariadb, *file_system, *backups, *backup_secret;
         const char *fallback_file_system, *encryption;
     } rds;
+    const char *task_encryption; /* Only validated here, like `rds`. */
     unsigned manager_lost_ms;
     int64_t certificate_life_s;
 };

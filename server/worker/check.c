@@ -248,11 +248,10 @@ static void check_routes(struct report *report, const char *dir)
     if (reason || !network_offers_routes(&reason))
         add_line(report, DEGRADED, "routes", "%s", reason);
     else if (no_overlay)
-        add_line(report, DEGRADED, "routes", "only to the tasks of machines on this segment: %s",
-                 no_overlay);
+        add_line(report, DEGRADED, "routes",
+                 "none to other machines, whose traffic must be encrypted: %s", no_overlay);
     else
-        add_line(report, GOOD, "routes",
-                 "to the tasks of all machines, through %s on other segments",
+        add_line(report, GOOD, "routes", "to the tasks of all machines, through %s",
                  overlay_is_in_kernel() ? "the kernel's WireGuard" : "wireguard-go");
 }
 

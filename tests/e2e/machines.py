@@ -21,6 +21,7 @@ import os
 import pathlib
 import shlex
 import signal
+import socket
 import subprocess
 import time
 import uuid
@@ -31,6 +32,7 @@ import harness
 from harness import wait_until
 
 NEW_NETWORK = 0x40000000
+ALL_PROTOCOLS, FORCE_RECEIVE_BUFFER = 3, 33  # ETH_P_ALL, SO_RCVBUFFORCE
 MAP_CHECK_S = 10  # MAP_CHECK_MS: a worker checks its rules and routes this often, even without updates.
 API_PORT, RPC_PORT, PEER_PORT = 4510, 4511, 4512
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -207,6 +209,18 @@ class Machine:
         """Plug its cable in, or pull it at the switch."""
         faults.note()
         run("ip", "link", "set", f"to{self.number}", *(("master", f"segment{self.segment}") if connected else ("nomaster",)))
+
+    @contextlib.contextmanager
+    def capture(self):
+        """Yield a list that afterwards has the frames that have passed its port of the switch, in both directions."""
+        frames = []
+        with socket.socket(socket.AF_PACKET, socket.SOCK_RAW | socket.SOCK_NONBLOCK) as tap:
+            tap.setsockopt(socket.SOL_SOCKET, FORCE_RECEIVE_BUFFER, 64 << 20)
+            tap.bind((f"to{self.number}", ALL_PROTOCOLS))
+            yield frames
+            with contextlib.suppress(BlockingIOError):
+                while True:
+                    frames.append(tap.recv(1 << 17))
 
     # ---- commands
 

@@ -177,6 +177,8 @@ def test_a_load_balancer_reaches_a_published_port(world):
 
 def test_the_address_that_nodes_share_is_reached_where_it_is(world):
     await_answer(world.on_a, lambda: world.site.fetch(world.pooled, SHARED, 8000))
+    assert world.site.fetch(world.on_b, SHARED, 8000, timeout=0.5) is None, "outside the overlay, a task calls as its machine"
+    admit(world.ec2, world.front, 8000, f"{world.b.address}/32")
     await_answer(world.on_a, lambda: world.site.fetch(world.on_b, SHARED, 8000))
 
 

@@ -107,6 +107,12 @@ def test_the_pool_is_guarded(site):
     container = next(machine.file("/run/cais").glob("*/*/namespaces/*"))
     assert not any(connects(where, each.address) for where in ("/proc/thread-self/ns/net", container) for each in (a, b, c))
 
+    marker = "words-for-the-pool-only"
+    with b.capture() as frames:
+        guide.shell(a, f"echo {marker} >/mnt/pool/marker")
+        assert marker in guide.shell(b, "cat /srv/cais-pool/brick/marker").stdout
+    assert frames and not any(marker.encode() in frame for frame in frames)
+
     for arguments, refusal in ((f"{a.address} {b.address} c", "must be the IPv4 address"),
                                (f"{a.address} {b.address} {b.address}", "must differ"),
                                (f"{b.address} {c.address} 192.168.1.14", "must be this machine's"),

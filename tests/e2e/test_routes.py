@@ -1,14 +1,16 @@
-"""Machines set up routes to each other's tasks: directly on one segment, and through the overlay across a router."""
+"""Machines set up routes to each other's tasks: through the overlay, or without encryption directly on one segment."""
 import contextlib
 import ipaddress
 import json
 import os
+import re
 import signal
 import socket
 import threading
 
 import pytest
 
+import advice
 import container_images
 import harness
 import machines
@@ -18,6 +20,8 @@ from machines import address_of, inside
 
 AWSVPC = {"taskDefinition": "own", "networkConfiguration": {"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"]}}}
 PROTOCOL = "202"
+PROBE_TTL = 200
+MARKER = b"words-for-tasks-only"
 # These two have the same first choice of subnet.
 A, D = (1, 11), (1, 89)
 
@@ -34,10 +38,11 @@ def site(tmp_path_factory):
         for machine in (a, b, c):
             machine.run("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=1")
         site.managers(a)
-        site.workers(a, b)
-        site.workers(c, more=("--allow-host-namespaces", "network"))
+        site.workers(a)
+        site.workers(b, c, more=("--allow-host-namespaces", "network"))
         container = {"name": "idle", "image": image, "memory": 64, "command": ["sleep", "1000"], "stopTimeout": 2}
-        for family, mode, ports in (("own", "awsvpc", []), ("bridged", "bridge", [{"containerPort": 80, "hostPort": 8080}]), ("host", "host", [])):
+        for family, mode, ports in (("own", "awsvpc", []), ("bridged", "bridge", [{"containerPort": 80, "hostPort": 8080}, {"containerPort": 81, "protocol": "udp"}]),
+                                    ("host", "host", [{"containerPort": 8090}, {"containerPort": 8091, "protocol": "udp"}])):
             site.client().register_task_definition(family=family, networkMode=mode, containerDefinitions=[
                 {**container, "portMappings": ports, "linuxParameters": {"initProcessEnabled": True}}])
         site.own = dict(zip("abc", site.start_tasks("a", "b", "c", **AWSVPC)))
@@ -83,6 +88,46 @@ def talks(site, caller, callee):
     assert seen_as(site, caller, callee, address_of(callee)) == address_of(caller)
 
 
+def exchange(site, caller, callee, address, port, called_port=None, padding=b""):
+    """Send the marker by TCP and back. Returns the source that the callee sees."""
+    with connected(site, caller, callee, address, port, called_port) as ends:
+        for sender, receiver in (ends, ends[::-1]):
+            sender.sendall(MARKER + padding)
+            with receiver.makefile("rb") as stream:
+                assert stream.read(len(MARKER + padding)) == MARKER + padding
+        return ends[1].getpeername()[0]
+
+
+def exchange_datagrams(site, caller, callee, address, port, called_port=None, padding=b""):
+    with socket_in(site, caller, kind=socket.SOCK_DGRAM) as client, socket_in(site, callee, kind=socket.SOCK_DGRAM) as server:
+        server.bind(("", port))
+        for end in (client, server):
+            end.settimeout(0.3)
+        sent, source = wait_until("it arrives", lambda: client.sendto(MARKER + padding, (address, called_port or port)) and server.recvfrom(65536))
+        assert wait_until("it returns", lambda: server.sendto(sent, source) and client.recv(65536)) == MARKER + padding
+        return source[0]
+
+
+def is_readable(frames):
+    assert frames
+    return any(MARKER in frame for frame in frames)
+
+
+def host_port(task, container_port):
+    return next(each["hostPort"] for each in task["containers"][0]["networkBindings"] if each["containerPort"] == container_port)
+
+
+def doctor(site, *more):
+    """Its findings, each on one line."""
+    return re.sub(r"\n +", " ", site.run_cais("doctor", *more, check=False))
+
+
+def terminal_with(site, words):
+    terminal = advice.Terminal(site.path / "m1", machine=site.machines["a"], PATH=f"{harness.CAIS.parent}:{advice.SYSTEM_PATH}")
+    terminal.watch(words)
+    return terminal
+
+
 def listed(site, name):
     return next(each for each in json.loads(site.run_cais("workers", "list", "--json"))["workers"] if each["name"] == name)
 
@@ -121,10 +166,9 @@ def test_tasks_reach_each_other_as_themselves(site):
         for callee in site.own.values():
             talks(site, caller, callee)
     a = site.machines["a"]
-    assert device_to(a, subnet_of(site, "b")) == "eth0"
-    assert device_to(a, subnet_of(site, "c")).startswith("wgcais")
+    assert all(device_to(a, subnet_of(site, name)).startswith("wgcais") for name in "bc")
     row = next(line.split() for line in site.run_cais("workers", "list").splitlines() if line.startswith("c "))
-    assert row[-2:] == [str(subnet_of(site, "c")), "auto:4514"]
+    assert row[-2:] == [str(subnet_of(site, "c")), "always:4514"]
 
 
 @pytest.mark.parametrize("name", ["b", "c"])
@@ -135,7 +179,57 @@ def test_a_server_sees_the_expected_source_address_of_each_caller(site, name):
     assert seen_as(site, site.own["a"], other, other.address, port=8081) == address_of(site.own["a"])
     for caller in (other, site.bridged[name]):
         assert seen_as(site, caller, site.own["a"], address_of(site.own["a"])) == str(subnet_of(site, name)[1])
-    assert seen_as(site, site.bridged[name], a, a.address, port=8081) in (other.address, str(subnet_of(site, name)[1]))
+    assert seen_as(site, site.bridged[name], a, a.address, port=8081) == other.address
+
+
+def test_the_switch_sees_nothing_of_tasks_traffic(site):
+    a, b = site.machines["a"], site.machines["b"]
+    (host,) = site.start_tasks("b", taskDefinition="host")
+    own, bridged, large = site.own["a"], site.bridged["b"], b"." * 1440
+    with b.capture() as frames:
+        for caller in (a, own, site.bridged["c"]):
+            source = {id(a): a.address, id(own): address_of(own)}.get(id(caller), site.machines["c"].address)
+            exchange(site, caller, site.own["b"], address_of(site.own["b"]), 80)
+            assert exchange(site, caller, bridged, b.address, 80, 8080, 20 * large) == source
+            assert exchange(site, caller, b, b.address, 8090, padding=20 * large) == source
+            for padding in (b"", large):
+                assert exchange_datagrams(site, caller, bridged, b.address, 81, host_port(bridged, 81), padding) == source
+                assert exchange_datagrams(site, caller, b, b.address, 8091, padding=padding) == source
+    assert not is_readable(frames)
+    stop(site, host)
+
+    with b.capture() as frames:  # Managers and operators do not depend on the overlay.
+        exchange(site, a, b, b.address, 8081)
+    assert is_readable(frames)
+
+
+def test_a_neighbour_cannot_pose_as_a_task_or_its_machine(site):
+    """The test's router is on the segment too. Its own address shows that such a datagram can arrive."""
+    a, b, router = site.machines["a"], site.machines["b"], "192.168.1.1"
+    published = (site.bridged["b"], b.address, 81, host_port(site.bridged["b"], 81))
+    forged_tasks = [address_of(site.own["a"]), str(subnet_of(site, "a")[1]), address_of(site.own["b"])]
+    b.run("sh", "-ec", "sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.eth0.rp_filter=0; ip address add 192.168.1.212/24 dev eth0")
+    for (callee, address, port, called_port), sources in ((published, [*forged_tasks, a.address]), ((b, "192.168.1.212", 8083, 8083), forged_tasks)):
+        with socket_in(site, callee, kind=socket.SOCK_DGRAM) as server:
+            server.bind(("", port))
+            for source in (*sources, router):
+                with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as forger:
+                    forger.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
+                    forger.bind((source, 0))
+                    forger.sendto(MARKER, (address, called_port))
+            assert server.recvfrom(100)[1][0] == router
+    with socket_in(site, site.bridged["b"]) as listener, socket_in(site, a) as prober:
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        listener.bind(("", 80))
+        listener.listen()
+        prober.setsockopt(socket.SOL_IP, socket.IP_TTL, PROBE_TTL)
+        with b.capture() as frames:  # What passes as a manager's probe gets no further than the handshake.
+            prober.connect((b.address, 8080))
+            prober.sendall(MARKER)
+            with listener.accept()[0] as server:
+                assert server.recv(100) == MARKER
+        assert not is_readable(frames)
+    b.run("sh", "-ec", "sysctl -qw net.ipv4.conf.all.rp_filter=1; ip address delete 192.168.1.212/24 dev eth0")
 
 
 @pytest.mark.parametrize("name", ["b", "c"])
@@ -177,7 +271,7 @@ def test_much_and_large_passes_the_overlay(site):
 
 def test_a_peer_can_send_from_its_own_addresses_alone(site):
     a, c = site.machines["a"], site.machines["c"]
-    allowed = a.run("wg", "show", "all", "allowed-ips").stdout.split()[2:]
+    (allowed,) = (line.split()[2:] for line in a.run("wg", "show", "all", "allowed-ips").stdout.splitlines() if c.address in line)
     subnet = subnet_of(site, "c")
     assert sorted(allowed) == sorted([str(subnet), f"{ipv6_of(subnet[0])}/118", f"{c.address}/32"])
 
@@ -206,20 +300,39 @@ def test_ways_outlive_agents_and_managers(site):
 
 
 def test_a_route_by_hand_stays_and_counts(site):
-    a, b = site.machines["a"], site.machines["b"]
+    a = site.machines["a"]
     subnet = str(subnet_of(site, "b"))
     a.run("ip", "route", "add", subnet, "via", "192.168.1.1")
     a.agent.kill()
     a.agent.start()
     asked = ("ip", "-json", "route", "get", address_of(site.own["b"]), "from", str(subnet_of(site, "a")[1]))
-    wait_until("tasks go by it", lambda: json.loads(a.run(*asked).stdout)[0]["gateway"] == "192.168.1.1")
+    wait_until("tasks go by it", lambda: json.loads(a.run(*asked).stdout)[0].get("gateway") == "192.168.1.1")
+    assert re.search(r"\[overlay\] worker b: the route to its tasks bypasses", doctor(site, "--production"))
     a.run("ip", "route", "delete", subnet, "via", "192.168.1.1")
-    assert json.loads(a.run(*asked).stdout)[0]["gateway"] == b.address
+    assert json.loads(a.run(*asked).stdout)[0]["dev"].startswith("wgcais")
+
+
+@pytest.mark.slow
+def test_encryption_is_turned_off_and_on_under_open_connections(site):
+    a, b = site.machines["a"], site.machines["b"]
+    calls = ((site.own["a"], site.own["b"], address_of(site.own["b"])), (a, site.bridged["b"], b.address, 80, 8080))
+    with connected(site, *calls[0]) as one, connected(site, *calls[1]) as other:
+        for value, device in (("off", "eth0"), ("on", "wgcais")):
+            site.run_cais("settings", "set", f"task-encryption={value}")
+            for machine, name in ((a, "b"), (b, "a")):
+                wait_until(f"the route is by {device}", lambda: device_to(machine, subnet_of(site, name)).startswith(device))
+            with b.capture() as frames:
+                for sender, receiver in (one, one[::-1], other, other[::-1]):
+                    sender.sendall(MARKER)
+                    assert receiver.recv(100) == MARKER
+            assert is_readable(frames) == (value == "off")
+            if value == "off":
+                terminal_with(site, "doctor --production").follow("Run `cais settings set task-encryption=when-ready`.")
 
 
 def test_a_worker_whose_subnet_is_in_use_gets_another_and_keeps_it(site):
     d = site.machine("d", *D)
-    site.workers(d, more=("--overlay", "always"))
+    site.workers(d)
     (task,) = site.start_tasks("d", **AWSVPC)
     subnet = subnet_of(site, "d")
     assert f"network.subnet_moved from={subnet_of(site, 'a')} to={subnet}" in d.agent.log()
@@ -239,16 +352,16 @@ def test_a_worker_whose_subnet_is_in_use_gets_another_and_keeps_it(site):
 
 
 def test_two_workers_of_one_machine_have_their_own_ways(site):
-    """The second worker has `--overlay always`, so it uses the overlay even to a neighbour."""
     b = site.machines["b"]
     b.run("ip", "address", "add", "192.168.1.112/24", "dev", "eth0")
-    second = b.worker("--overlay", "always", name="b2", address="192.168.1.112")
+    second = b.worker(name="b2", address="192.168.1.112")
     (task,) = site.start_tasks("b2", **AWSVPC)
     for other in site.own.values():
         talks(site, task, other)
         talks(site, other, site.own["b"])
     assert seen_as(site, site.own["c"], b, "192.168.1.112", port=8081) == address_of(site.own["c"])
-    assert device_to(site.machines["a"], subnet_of(site, "b2")).startswith("wgcais")
+    assert exchange(site, site.machines["c"], b, "192.168.1.112", 61000) == site.machines["c"].address
+    assert exchange(site, b, site.bridged["c"], site.machines["c"].address, 80, 8080) == b.address
     assert not device_to(b, subnet_of(site, "b2"))
     assert listed(site, "b2")["overlayPort"] == 4515
     stop(site, task)
@@ -285,17 +398,29 @@ def test_a_node_without_containers_reaches_tasks(site):
     assert seen_as(site, node, site.own["a"], address_of(site.own["a"])) == gateway
 
 
-def test_a_worker_without_an_overlay_logs_it_and_suggests_a_fix(site):
+def test_a_worker_without_an_overlay_sends_nothing_and_suggests_a_fix(site):
     e = site.machine("e", segment=2)
     e.run("mount", "-t", "tmpfs", "none", "/dev/net")
     if "the kernel's WireGuard" in e.run(harness.CAIS, "worker", "--check", check=False).stdout:
         pytest.skip("this kernel has WireGuard")
     assert "modprobe tun" in e.run(harness.CAIS, "worker", "--check", check=False).stdout
     site.workers(e)
-    wait_until("it says so", lambda: "network.no_way workers=2 first=192.168.1.1" in e.agent.log() and "modprobe tun" in e.agent.log())
+    wait_until("it says so", lambda: "network.no_way workers=4 first=192.168.1.1" in e.agent.log() and "modprobe tun" in e.agent.log())
     (task,) = site.start_tasks("e", **AWSVPC)
+    b, c = site.machines["b"], site.machines["c"]
+    with e.capture() as frames:
+        for caller in (task, e):
+            for address in ((address_of(site.own["c"]), 81), (c.address, host_port(site.bridged["c"], 81))):
+                with socket_in(site, caller, kind=socket.SOCK_DGRAM) as client, contextlib.suppress(OSError):
+                    client.sendto(MARKER, address)
+        e.run("busybox", "ping", "-c1", c.address)  # It passes the switch after them.
+    assert not is_readable(frames)
+
+    terminal = terminal_with(site, "doctor")
+    terminal.follow("To go without encryption, run `cais settings set task-encryption=off`.")
+    assert "problem [overlay] worker e: it has no WireGuard" in terminal.screen and "[route] worker e" not in terminal.screen
     talks(site, task, site.own["c"])
-    assert seen_as(site, task, site.bridged["b"], site.machines["b"].address, called_port=8080) == e.address
+    assert seen_as(site, task, site.bridged["b"], b.address, called_port=8080) == e.address
 
 
 def test_nothing_is_left_after_the_worker_and_its_last_task(site):
@@ -334,3 +459,93 @@ def test_with_an_open_default_group_tasks_call_machines_of_the_previous_release_
         for caller, machine, bridged, source in ((on_new, old, bridged_on_old, address_of(on_new)), (on_old, new, bridged_on_new, old.address)):
             assert seen_as(mixed, caller, machine, machine.address) == source
             assert seen_as(mixed, caller, bridged, machine.address, called_port=8080) == source
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(bool(machines.missing()), reason=str(machines.missing()))
+def test_a_load_balancer_s_requests_and_health_checks_are_encrypted(tmp_path):
+    serve = f"mkdir /tmp/www; echo {MARKER.decode()} >/tmp/www/{MARKER.decode()}; exec httpd -f -p 8000 -h /tmp/www"
+    with machines.Machines(tmp_path) as site:
+        a, b = site.machine("a"), site.machine("b")
+        site.managers(a)
+        site.workers(a, more=("--balancer", a.address, "--runtime", "process"))
+        site.workers(b, more=("--allow-host-namespaces", "network"))
+        ecs, elb, image = site.client(), site.client("elbv2"), container_images.make_image(tmp_path / "busybox")
+        balancer = elb.create_load_balancer(Name="front", Type="network")["LoadBalancers"][0]["LoadBalancerArn"]
+        with b.capture() as frames:
+            for port, mode in enumerate(("awsvpc", "bridge", "host"), 8100):
+                groups = {}
+                for protocol in ("TCP", "UDP"):
+                    groups[protocol] = elb.create_target_group(
+                        Name=f"{mode}-{protocol}", Protocol=protocol, Port=8000, TargetType="ip" if mode == "awsvpc" else "instance",
+                        HealthCheckProtocol="HTTP", HealthCheckPath=f"/{MARKER.decode()}", HealthCheckIntervalSeconds=5,
+                        HealthCheckTimeoutSeconds=2, HealthyThresholdCount=2)["TargetGroups"][0]["TargetGroupArn"]
+                    elb.create_listener(LoadBalancerArn=balancer, Protocol=protocol, Port=port + 10 * (protocol == "UDP"),
+                                        DefaultActions=[{"Type": "forward", "TargetGroupArn": groups[protocol]}])
+                ecs.register_task_definition(family=mode, networkMode=mode, containerDefinitions=[
+                    {"name": "web", "image": image, "memory": 64, "command": ["sh", "-c", serve],
+                     "portMappings": [{"containerPort": 8000}, {"containerPort": 8001, "protocol": "udp"}]}])
+                ecs.create_service(serviceName=mode, taskDefinition=mode, desiredCount=1, healthCheckGracePeriodSeconds=3600, loadBalancers=[
+                    {"targetGroupArn": groups[protocol], "containerName": "web", "containerPort": at} for protocol, at in (("TCP", 8000), ("UDP", 8001))],
+                    placementConstraints=[{"type": "memberOf", "expression": "ec2InstanceId == b"}],
+                    **({"networkConfiguration": AWSVPC["networkConfiguration"]} if mode == "awsvpc" else {}))
+                (task,) = site.running(1, serviceName=mode)
+                wait_until("it answers", lambda: MARKER.decode() in machines.run("curl", "-sm2", f"{a.address}:{port}/{MARKER.decode()}", check=False).stdout)
+                exchange_datagrams(site, a, b if mode == "host" else task, a.address, 8001, port + 10)
+            wait_until("a check has passed", lambda: [each["TargetHealth"]["State"] for each in elb.describe_target_health(
+                TargetGroupArn=groups["TCP"])["TargetHealthDescriptions"]] == ["healthy"])
+        assert not is_readable(frames)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(bool(machines.missing()), reason=str(machines.missing()))
+def test_an_upgraded_cluster_encrypts_once_all_tunnels_work(tmp_path):
+    previous, blocked = released.program(), "table ip office { chain input { type filter hook input priority 0; udp dport 4514 drop; }; }"
+
+    def upgrade(daemon, *more):
+        daemon.stop()
+        daemon.words = [str(harness.CAIS), *(word for word in daemon.words[1:] if word not in ("--bootstrap", "--max-level=4")), *more]
+        daemon.start()
+
+    def is_plain():
+        with b.capture() as frames:
+            for sender, receiver in (each[::way] for each in connections for way in (1, -1)):
+                sender.sendall(MARKER * 500)
+                with receiver.makefile("rb") as stream:
+                    assert stream.read(len(MARKER) * 500) == MARKER * 500
+        return is_readable(frames)
+
+    def reports(pattern):
+        wait_until(f"the doctor reports {pattern}", lambda: re.search(pattern, doctor(site)))
+
+    with machines.Machines(tmp_path) as site, contextlib.ExitStack() as stack:
+        a, b = site.machine("a"), site.machine("b")
+        (manager,) = site.managers(a, program=previous)
+        site.workers(a, b, program=previous)
+        b.run("nft", "-f", "-", input=blocked)
+        a.run("nft", "-f", "-", input=blocked)
+        container = {"name": "idle", "image": container_images.make_image(tmp_path / "busybox"), "memory": 64, "command": ["sleep", "1000"]}
+        for family, mode, ports in (("own", "awsvpc", []), ("bridged", "bridge", [{"containerPort": 80, "hostPort": 8080}])):
+            site.client().register_task_definition(family=family, networkMode=mode, containerDefinitions=[{**container, "portMappings": ports}])
+        own, bridged = site.start_tasks("a", "b", **AWSVPC), site.start_tasks("a", "b", taskDefinition="bridged")
+        connections = [stack.enter_context(connected(site, *call)) for call in (
+            (own[0], own[1], address_of(own[1])), (a, bridged[1], b.address, 80, 8080), (bridged[1], bridged[0], a.address, 80, 8080))]
+
+        upgrade(manager, "--max-level=4")
+        upgrade(a.agent)
+        reports(r"\[firewall\] worker b: .* blocks 4514/udp")
+        assert is_plain()
+        upgrade(manager)
+        reports(r"problem \[overlay\] cluster: .* task-encryption is when-ready")
+        assert is_plain()
+        upgrade(b.agent)
+        reports(r"risk \[overlay\] worker b: WireGuard does not respond at 4514/udp.* Seen from worker a\.")
+        terminal_with(site, "doctor").follow("machines. To go without encryption, run `cais settings set task-encryption=off`.")
+        assert "[overlay]" not in doctor(site)
+        site.run_cais("settings", "set", "task-encryption=when-ready")
+        assert is_plain()
+
+        for machine in (a, b):
+            machine.run("nft", "delete table ip office")
+        wait_until("it is encrypted", lambda: all(listed(site, name)["overlay"] == "always" for name in "ab") and not is_plain())
+        assert "[overlay]" not in doctor(site, "--production")

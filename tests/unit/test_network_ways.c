@@ -2,8 +2,10 @@
 #include <string.h>
 
 #include "server/base/mem.h"
+#include "server/model/network/shared_listeners.h"
 #include "server/model/task/task_network.h"
 #include "server/worker/network/routes/overlay.h"
+#include "server/worker/network/routes/overlay_report.h"
 #include "server/worker/network/routes/route_plan.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/peer_world.h"
@@ -161,6 +163,7 @@ TEST(the_overlay_accepts_only_a_peer_s_subnet_and_addresses)
     add_listener(node, "0.0.0.0");
     add_peer(at("2001:db8::1", 0), THIRD_SUBNET);
     add_peer(at("192.0.2.2", 24), 0x0a410000);
+    map->layout->task_encryption = NETWORK__TASK_ENCRYPTION__ENCRYPTION_OFF;
     route_plan_build(map, own, &(struct interface_addresses){0}, &routes);
     overlay_write(key, 4514, &routes, &text);
     ck_assert_ptr_nonnull(strstr(buffer_text(&text),
@@ -168,6 +171,86 @@ TEST(the_overlay_accepts_only_a_peer_s_subnet_and_addresses)
                                  "198.51.100.1/32, 198.51.100.80/32\n"));
     ck_assert_ptr_nonnull(strstr(buffer_text(&text), "Endpoint = [2001:db8::1]:4514\n"));
     ck_assert_ptr_null(strstr(buffer_text(&text), "192.0.2.2"));
+}
+
+static Network__Peer *add_peer_with_ports(const char *address, uint32_t subnet,
+                                          struct port_range *list, size_t count)
+{
+    Network__Peer *peer = add_peer((struct peer_spec){address, 24, ALWAYS}, subnet);
+
+    overlay_report_ports(&(struct port_ranges){list, count}, peer->host);
+    return peer;
+}
+
+TEST(ports_that_nft_would_refuse_are_not_planned)
+{
+    struct port_range odd[] = {{90, 99}, {0, 5}, {9, 8}, {81, 95}, {443, 443}};
+    const Network__Peer *own = add_peer_with_ports("192.0.2.1", FIRST_SUBNET, odd, 1);
+    scope(route_plan_free) struct route_plan routes = {0};
+    const struct port_ranges *ports;
+
+    add_peer_with_ports("192.0.2.2", SECOND_SUBNET, odd, 1);
+    add_listener(add_peer_with_ports("192.0.2.2", THIRD_SUBNET, odd, 5), "0.0.0.0");
+    add_listener(add_peer_with_ports("192.0.2.3", 0x0a410000, odd, 0), "0.0.0.0");
+    route_plan_build(map, own, &(struct interface_addresses){0}, &routes);
+    ck_assert_msg(!peer_route_protects_ports(&routes, &routes.list[0]), "it was reinstalled");
+    ck_assert(peer_route_protects_ports(&routes, &routes.list[1]));
+    ck_assert_msg(!peer_route_protects_ports(&routes, &routes.list[2]), "it reports no ports");
+    ports = &routes.list[1].machine.ports;
+    ck_assert_uint_eq(ports->count, 2);
+    ck_assert_mem_eq(ports->list, ((struct port_range[]){{80, 99}, {443, 443}}),
+                     2 * sizeof *ports->list);
+}
+
+TEST(too_many_ports_are_reported_with_the_smallest_gaps_closed)
+{
+    scope(port_ranges_free) struct port_ranges fixed = {0}, ports = {0};
+
+    port_ranges_add(&fixed, 80, 80);
+    for (uint32_t port = 8000; port <= 9000; port += 10)
+        port_ranges_add(&fixed, port, port);
+    ports = overlay_ports(&fixed);
+    ck_assert_mem_eq(ports.list, ((struct port_range[]){{80, 80}, {8000, 9000}}),
+                     2 * sizeof *ports.list);
+    ck_assert_uint_eq(ports.list[ports.count - 1].last, UINT16_MAX);
+}
+
+#define FRONT_GROUP "sg-" VPC_USER_PREFIX "000000000001"
+#define TASKS_GROUP "sg-" VPC_USER_PREFIX "000000000002"
+
+static const struct {
+    const char *why, *cidr, *group_id, *other_address;
+    bool is_found;
+} shared_listeners[] = {
+    {"a group of tasks", "", TASKS_GROUP, "192.0.2.80", true},
+    {"tasks' addresses", "10.64.0.0/10", "", "192.0.2.80", true},
+    {"the address is not shared", "", TASKS_GROUP, "192.0.2.81", false},
+    {"machines are in the default group", "", DEFAULT_GROUP_ID, "192.0.2.80", false},
+    {"everyone", "0.0.0.0/0", "", "192.0.2.80", false},
+    {"an office", "203.0.113.0/24", "", "192.0.2.80", false},
+};
+
+TEST(a_shared_listener_for_tasks_delays_encryption, .rows = ROWS(shared_listeners))
+{
+    Network__Group *group = (Network__Group *)message_new(&network__group__descriptor);
+
+    group->id = mem_string(FRONT_GROUP);
+    group->ingress = allow_all_rules(&group->n_ingress);
+    message_set_text(&group->ingress[0]->cidr, mem_string(shared_listeners[_i].cidr));
+    message_set_text(&group->ingress[0]->group_id, mem_string(shared_listeners[_i].group_id));
+    map->layout->groups = mem_new(Network__Group *);
+    map->layout->groups[map->layout->n_groups++] = group;
+    add_listener(add_peer(at("192.0.2.1", 24), FIRST_SUBNET), "192.0.2.80");
+    add_listener(add_peer(at("192.0.2.2", 24), SECOND_SUBNET), shared_listeners[_i].other_address);
+    for (size_t i = 0; i < map->layout->n_nodes; i++) {
+        Network__Node *node = map->layout->nodes[i];
+
+        node->attachment = (Network__Attachment *)message_new(&network__attachment__descriptor);
+        node->attachment->group_ids = mem_new(char *);
+        node->attachment->group_ids[node->attachment->n_group_ids++] = mem_string(FRONT_GROUP);
+    }
+    ck_assert_msg(!!layout_shared_listener_for_tasks(map->layout) == shared_listeners[_i].is_found,
+                  "%s", shared_listeners[_i].why);
 }
 
 SUITE(.set_up = peers_open, .tear_down = peers_close);

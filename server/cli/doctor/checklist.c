@@ -49,8 +49,8 @@ static const struct item {
 } items[] = {
     {"machines", "Every manager and worker works, and has disk space", EVERYONE,
      .checks = {"manager", "worker", "machine", "disk", "limits"}},
-    {"network", "The machines reach each other's ports", EVERYONE,
-     .checks = {"port", "firewall", "route", "mtu"}},
+    {"network", "The machines reach each other's ports, and encrypt tasks' traffic", EVERYONE,
+     .checks = {"port", "firewall", "route", "mtu", "overlay"}},
     {"clocks", "The machines' clocks agree", EVERYONE, .checks = {"clock"}},
     {"versions", "Versions and settings agree, and no upgrade is unfinished", EVERYONE,
      .checks = {"version", "upgrade", "settings"}},

@@ -9,6 +9,7 @@
 #include "proto/limits/rpc.h"
 #include "server/api/command_build.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/ec2/map/map_encryption.h"
 #include "server/api/ec2/map/map_subnets.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
@@ -293,6 +294,20 @@ static bool has_changed(struct txn *txn, const State__Worker *worker, const Netw
     return differs;
 }
 
+/* Both ends of a route read this from the map, so they agree whatever they know of the setting. */
+static int choose_overlay(struct txn *txn, Network__Host *host)
+{
+    Network__TaskEncryption encryption;
+    int r;
+
+    if (!host || !host->subnet || host->overlay != NETWORK__OVERLAY__OVERLAY_AUTO)
+        return 0;
+    r = map_encryption(txn, &encryption);
+    if (r == 0 && encryption == NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON)
+        host->overlay = NETWORK__OVERLAY__OVERLAY_ALWAYS;
+    return err_up(r);
+}
+
 /* Returns false if the caller's session is not in the tables. */
 static bool handle_host_report(struct map_calls *calls, Network__WatchRequest *request,
                                uint64_t *out_seq)
@@ -302,7 +317,8 @@ static bool handle_host_report(struct map_calls *calls, Network__WatchRequest *r
     uint64_t seq;
 
     if (read_stale(calls->env, &txn) != 0 || table_worker_seq(txn, request->worker_id, &seq) != 0 ||
-        table_worker(txn, seq, &worker) != 0 || worker->session != request->session)
+        table_worker(txn, seq, &worker) != 0 || worker->session != request->session ||
+        choose_overlay(txn, request->host) < 0)
         return false;
     if (request->host && !request->version) /* It has no map yet. */
         request->host->isolation = NETWORK__ISOLATION__ISOLATION_PENDING;

@@ -34,3 +34,8 @@ bool agent_pools_volumes(const char *version)
 {
     return rank_of(version) >= rank_of(AGENT_POOL_RELEASE);
 }
+
+bool agent_tries_tunnels(const char *version)
+{
+    return rank_of(version) >= rank_of("0.5.0");
+}

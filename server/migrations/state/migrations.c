@@ -34,6 +34,7 @@ static const struct step {
     {LEVEL_UNMARKED_RECORDS, .table = &ecs_service_table, .convert = migrate_service},
     {LEVEL_UNMARKED_RECORDS, .table = &cluster_table, .convert = migrate_cluster},
     {LEVEL_VERIFIED_TLS, .run = keep_unverified_mail},
+    {LEVEL_TASK_ENCRYPTION, .run = encrypt_tasks_when_ready},
 };
 
 enum { STEP_COUNT = sizeof steps / sizeof *steps };

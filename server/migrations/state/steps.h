@@ -31,3 +31,7 @@ int unmark_certificates(struct apply *a);
 int tag_classless_db_instances(struct apply *a);
 int migrate_service(struct apply *a, const void *record);
 int migrate_cluster(struct apply *a, const void *record);
+
+/* ---- level_5_overlay.c */
+
+int encrypt_tasks_when_ready(struct apply *a);

@@ -23,6 +23,11 @@ static bool has_overlay(const Network__Host *host)
            host->overlay_port <= UINT16_MAX;
 }
 
+bool peers_have_overlay(const Network__Peer *a, const Network__Peer *b)
+{
+    return has_overlay(a->host) && has_overlay(b->host);
+}
+
 static bool requires_overlay(const Network__Peer *peer)
 {
     return peer->host->overlay == NETWORK__OVERLAY__OVERLAY_ALWAYS;
@@ -30,7 +35,7 @@ static bool requires_overlay(const Network__Peer *peer)
 
 enum peer_route_kind peer_route_between(const Network__Peer *a, const Network__Peer *b)
 {
-    bool both_have_overlay = has_overlay(a->host) && has_overlay(b->host);
+    bool both_have_overlay = peers_have_overlay(a, b);
 
     if (requires_overlay(a) || requires_overlay(b))
         return both_have_overlay ? PEER_ROUTE_OVERLAY : PEER_ROUTE_BLOCKED;

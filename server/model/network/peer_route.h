@@ -19,5 +19,8 @@ enum peer_route_kind {
     PEER_ROUTE_BLOCKED, /* One requires the overlay, and the other has none. */
 };
 
+/* Return whether both workers can use the overlay. */
+bool peers_have_overlay(const Network__Peer *a, const Network__Peer *b);
+
 /* Return the kind of route between two workers. Symmetric in `a` and `b`. */
 enum peer_route_kind peer_route_between(const Network__Peer *a, const Network__Peer *b);

@@ -9,6 +9,7 @@
 #include "server/api/ec2/inventory/records.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/ec2/map/map_encryption.h"
 #include "server/api/elbv2/names.h"
 #include "server/api/hooks.h"
 #include "server/api/render.h"
@@ -303,6 +304,8 @@ static int read_layout(struct txn *txn, bool is_for_packing, Network__Layout **o
     layout = (Network__Layout *)message_copy(&layout_of(&inventory)->base);
     layout->aws_speed = inventory.settings->aws_speed;
     r = add_packed(&inventory, is_for_packing, layout);
+    if (r == 0)
+        r = map_encryption(txn, &layout->task_encryption);
     if (r == 0)
         r = add_domains(txn, layout);
     if (r == 0)

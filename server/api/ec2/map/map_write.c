@@ -6,8 +6,10 @@
 #include "proto/codec/message.h"
 #include "server/api/ec2/api.h"
 #include "server/api/ec2/map/map.h"
+#include "server/api/ec2/map/map_encryption.h"
 #include "server/api/ec2/map/map_subnets.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/operator/settings/stored.h"
 #include "server/api/state/record_cache.h"
 #include "server/base/mem.h"
 #include "server/migrations/model/first_attachment.h"
@@ -184,7 +186,57 @@ int map_update_task(struct apply *a, const State__Task *task, const State__TaskS
     return member ? err_up(remove_member(a, task->seq, (Network__Member *)member)) : 0;
 }
 
+/* ---- encryption */
+
+int map_set_encryption(struct apply *a, const char *value)
+{
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    Operator__UpdateSettingsRequest request = OPERATOR__UPDATE_SETTINGS_REQUEST__INIT;
+    Operator__Setting setting = OPERATOR__SETTING__INIT;
+    int r = stored_settings_get(a->txn, &stored);
+
+    if (r < 0)
+        return err_up(r);
+    setting.name = (char *)TASK_ENCRYPTION_SETTING;
+    setting.value = (char *)value;
+    request.set = (Operator__Setting *[]){&setting};
+    request.n_set = 1;
+    stored_settings_update(stored, &request);
+    r = table_put_at(a->txn, &stored_settings_table, key_text(STORED_SETTINGS_KEY), stored);
+    return err_up(r < 0 ? r : map_append_layout_change(a));
+}
+
+static int encrypt_if_ready(struct apply *a)
+{
+    scope(scan_fini) struct scan scan = scan_all(a->txn, &map_peer_table);
+    Network__TaskEncryption encryption;
+    const Network__Peer *peer;
+    int r = map_encryption(a->txn, &encryption);
+
+    if (r < 0 || encryption != NETWORK__TASK_ENCRYPTION__ENCRYPTION_WHEN_READY)
+        return err_up(r);
+    while (scan_next(&scan, &peer))
+        if (peer_delays_encryption(peer))
+            return 0;
+    return err_up(scan.error ?: map_set_encryption(a, "on"));
+}
+
+int map_update_encryption(struct apply *a, Network__TaskEncryption before)
+{
+    Network__TaskEncryption now;
+    int r = map_encryption(a->txn, &now);
+
+    if (r < 0 || now == before)
+        return err_up(r);
+    return err_up(map_append_layout_change(a) ?: encrypt_if_ready(a));
+}
+
 /* ---- peers */
+
+static int change_peer(struct apply *a, uint64_t seq, const ProtobufCMessage *peer)
+{
+    return err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_PEER, seq, peer) ?: encrypt_if_ready(a));
+}
 
 /* `current` is the worker's existing peer, or NULL. */
 static int put_peer(struct apply *a, const State__Worker *worker, Network__Host *host,
@@ -201,8 +253,7 @@ static int put_peer(struct apply *a, const State__Worker *worker, Network__Host 
     if (r < 0)
         return err_up(r);
     if (is_gone)
-        return current ? err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_PEER, worker->seq, NULL))
-                       : 0;
+        return current ? err_up(change_peer(a, worker->seq, NULL)) : 0;
     peer.seq = worker->seq;
     peer.worker_id = worker->id;
     peer.address = worker->address;
@@ -214,7 +265,7 @@ static int put_peer(struct apply *a, const State__Worker *worker, Network__Host 
     peer.group_ids = group_ids;
     if (current && message_equals(&current->base, &peer.base))
         return 0;
-    return err_up(change(a, NETWORK__CHANGE_KIND__CHANGE_PEER, worker->seq, &peer.base));
+    return err_up(change_peer(a, worker->seq, &peer.base));
 }
 
 static int update_peer(struct apply *a, const State__Worker *worker)

@@ -22,3 +22,9 @@ int map_update_worker(struct apply *a, const State__Worker *worker);
 /* The functions above do nothing before LEVEL_NETWORK_MAP. These two are for its migration. */
 int map_append_layout_change(struct apply *a);
 int map_add_member(struct apply *a, const State__Task *task, uint32_t address);
+
+/* Store a value of the setting task-encryption (map_encryption.h). */
+int map_set_encryption(struct apply *a, const char *value);
+
+/* Call after the cluster's settings have changed. `before` is map_encryption()'s earlier result. */
+int map_update_encryption(struct apply *a, Network__TaskEncryption before);

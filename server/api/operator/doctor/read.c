@@ -14,6 +14,7 @@
 #include "server/api/operator/backups.h"
 #include "server/api/operator/doctor/api.h"
 #include "server/api/operator/doctor/exposure.h"
+#include "server/api/operator/doctor/task_encryption.h"
 #include "server/api/operator/doctor/upgrade.h"
 #include "server/api/operator/services/condition.h"
 #include "server/api/state/zones.h"
@@ -410,6 +411,8 @@ int render_inspect_state(struct render *render)
         r = inspect_services(render, inspection);
     if (r == 0)
         r = inspect_targets(render, inspection);
+    if (r == 0)
+        r = inspect_task_encryption(render, inspection);
     if (r == 0)
         r = HOOKS_CALL(inspect, render, inspection);
     if (r == 0)

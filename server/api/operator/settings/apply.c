@@ -1,6 +1,8 @@
 /* UpdateSettings, and the reports of managers. */
 #include "proto/limits/consensus.h"
 #include "proto/limits/settings.h"
+#include "server/api/ec2/map/map_encryption.h"
+#include "server/api/ec2/map/map_write.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/state/apply_internal.h"
@@ -38,7 +40,8 @@ int apply_change_settings(struct apply *a, const void *message)
 {
     const Command__ChangeSettings *body = message;
     scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    int r = stored_settings_get(a->txn, &stored);
+    Network__TaskEncryption encryption;
+    int r = map_encryption(a->txn, &encryption) ?: stored_settings_get(a->txn, &stored);
 
     if (r < 0)
         return err_up(r);
@@ -50,6 +53,6 @@ int apply_change_settings(struct apply *a, const void *message)
         stored_settings_report(stored, body->report_settings);
     else
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command is malformed.");
-    return err_up(
-        table_put_at(a->txn, &stored_settings_table, key_text(STORED_SETTINGS_KEY), stored));
+    r = table_put_at(a->txn, &stored_settings_table, key_text(STORED_SETTINGS_KEY), stored);
+    return err_up(r < 0 ? r : map_update_encryption(a, encryption));
 }

@@ -51,6 +51,7 @@ const struct setting setting_catalog[] = {
     {"rds-encryption", .default_value = "none"},
     {"rds-backups", .is_server = true},
     {.name = "rds-backup-secret"},
+    {"task-encryption", .default_value = "on"},
     {"voters", .default_value = "3"},
     {"manager-lost-ms", .default_value = "10000"},
     {"worker-lost-ms", "3000", .kind = SETTING_RESTART},

@@ -43,7 +43,7 @@ static void take_network_settings(struct compose_plan *plan, json_t *network)
     take(plan, network, "attachable"); /* Any task can join a security group. */
     if (take(plan, network, "driver_opts.encrypted"))
         refuse(plan, network, "driver_opts.encrypted",
-               "is a setting of workers: remove it, and start them with --overlay always");
+               "is the cluster's setting task-encryption, which is on by default: remove it");
     take_with_note(plan, network, "driver_opts",
                    "the network is a security group, and has no such options");
     take_with_note(plan, network, "labels", "these labels are not stored");

@@ -4,11 +4,13 @@
 #include <uv.h>
 
 #include "server/api/ec2/map/map.h"
+#include "server/api/ec2/map/map_encryption.h"
 #include "server/api/elbv2/node_ports.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
+#include "server/migrations/state/agent_version.h"
 #include "server/model/doctor/ports.h"
 #include "server/model/network/peer_route.h"
 #include "server/net/address.h"
@@ -29,6 +31,7 @@ struct planner {
     size_t worker_count;
     struct planned_worker self; /* Empty for a manager. */
     size_t listener_port_count;
+    Network__TaskEncryption encryption; /* The setting, which may not apply yet. */
 };
 
 static void planned_worker_fini(struct planned_worker *worker)
@@ -209,6 +212,22 @@ static bool use_overlay(const struct planned_worker *a, const struct planned_wor
     return a->peer && b->peer && peer_route_between(a->peer, b->peer) == PEER_ROUTE_OVERLAY;
 }
 
+static bool will_use_overlay(const struct planner *planner, const struct planned_worker *other)
+{
+    const Network__Peer *own = planner->self.peer;
+
+    return planner->encryption != NETWORK__TASK_ENCRYPTION__ENCRYPTION_OFF && own && other->peer &&
+           peers_have_overlay(own, other->peer) &&
+           peer_route_between(own, other->peer) == PEER_ROUTE_DIRECT;
+}
+
+/* The check of the tables reports that (doctor/task_encryption.h). */
+static bool lacks_overlay(const struct planner *planner, const struct planned_worker *other)
+{
+    return planner->encryption != NETWORK__TASK_ENCRYPTION__ENCRYPTION_OFF &&
+           peer_route_between(planner->self.peer, other->peer) == PEER_ROUTE_BLOCKED;
+}
+
 static void add_other_worker(struct planner *planner, const struct planned_worker *other)
 {
     scope(text_free) char *owner = mem_format("worker %s", other->record->name);
@@ -217,10 +236,13 @@ static void add_other_worker(struct planner *planner, const struct planned_worke
     inspection_add_outbound(planner->plan, owner, other->record->address, USE_VOLUME_MOVES, 0);
     if (node_addresses_of(planner->self.record))
         inspection_add_outbound(planner->plan, owner, other->record->address, USE_TASK_PORTS, 0);
-    if (planner->self.peer && other->peer)
+    if (planner->self.peer && other->peer && !lacks_overlay(planner, other))
         inspection_add_outbound(
             planner->plan, owner, ipv4_print(other->peer->host->subnet + 1, gateway), USE_GATEWAY,
             use_overlay(&planner->self, other) ? other->peer->host->overlay_port : 0);
+    if (will_use_overlay(planner, other) && agent_tries_tunnels(other->record->version))
+        inspection_add_outbound(planner->plan, owner, other->record->address, USE_OVERLAY,
+                                other->peer->host->overlay_port);
 }
 
 static int add_own_worker_ports(struct planner *planner)
@@ -240,7 +262,8 @@ static int add_own_worker_ports(struct planner *planner)
             add_source(planner, &tasks, host, USE_TASK_PORTS, 0, other->address);
         if (node_addresses_of(other) && needs_vrrp)
             add_source(planner, &vrrp, host, USE_VRRP, 0, other->address);
-        if (use_overlay(self, &planner->workers[i]))
+        if (use_overlay(self, &planner->workers[i]) ||
+            will_use_overlay(planner, &planner->workers[i]))
             add_source(planner, &overlay, host, USE_OVERLAY, self->peer->host->overlay_port,
                        other->address);
     }
@@ -258,6 +281,8 @@ int port_plan_for_worker(struct env *env, struct live_managers *managers, const 
         r = table_worker_seq(planner.txn, worker_id, &seq);
     if (r == 0)
         r = read_worker(planner.txn, seq, &planner.self);
+    if (r == 0)
+        r = map_encryption_setting(planner.txn, &planner.encryption);
     if (r == 0)
         r = start_plan(&planner, managers, "worker", planner.self.record->name);
     if (r != 0)

@@ -34,6 +34,7 @@ struct map_watch {
     Network__Map *map;
     Network__Host *host;
     struct silent_machines silent;
+    struct port_ranges ports;
     bool is_saved, is_check;
     /* The last round's errors, one per reconciler; the final entry is for saving the map. */
     char *problems[MAP_RECONCILERS + 1];
@@ -77,6 +78,7 @@ static void free_if_done(struct map_watch *watch)
         free(watch->problems[i]);
     free(watch->missing_group);
     free(watch->silent.list);
+    port_ranges_free(watch->ports);
     map_free(watch->map);
     map_free(watch->response);
     map_scope_free(watch->needed);
@@ -136,6 +138,7 @@ static void run_round(uv_work_t *work)
         .own = watch->map ? map_peer(watch->map, watch->worker_id) : NULL,
         .host = watch->host,
         .silent = watch->silent,
+        .ports = watch->ports,
         .is_check = watch->is_check,
     };
 
@@ -247,6 +250,14 @@ static bool finds_drift(struct map_watch *watch, uint64_t now_ms)
     return false;
 }
 
+static void update_ports(struct map_watch *watch)
+{
+    port_ranges_free(watch->ports);
+    watch->ports = map_tasks_ports(watch->config.tasks);
+    watch->config.tasks->has_changed_ports = false;
+    watch->has_changed = true;
+}
+
 static void begin_round_if_due(struct map_watch *watch, uint64_t now_ms)
 {
     const struct map_tasks *tasks = watch->config.tasks;
@@ -255,6 +266,8 @@ static void begin_round_if_due(struct map_watch *watch, uint64_t now_ms)
     watch->has_changed |= tasks->has_removed;
     if (tasks->has_added || tasks->has_removed)
         update_needs(watch);
+    if (tasks->has_changed_ports)
+        update_ports(watch);
     if (watch->response)
         merge_response(watch, now_ms);
     if (now_ms < watch->hold_ms && !map_scope_covers(held_scope(watch), watch->needed))

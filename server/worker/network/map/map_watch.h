@@ -40,6 +40,7 @@ struct map_round {
     Network__Host *host;
     /* Known only while a task may use a virtual address or Service Connect. */
     struct silent_machines silent;
+    struct port_ranges ports; /* The fixed host ports of the worker's tasks. */
     /* The first run or a periodic one: other programs may have changed the machine. */
     bool is_check;
     bool is_saved; /* Other processes read this map too. */

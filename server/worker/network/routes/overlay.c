@@ -170,7 +170,7 @@ void overlay_write(const uint8_t private_key[OVERLAY_KEY_BYTES], uint16_t port,
     base64_append((struct bytes){private_key, OVERLAY_KEY_BYTES}, out);
     buffer_append_format(out, "\nListenPort = %u\n", port);
     for (size_t i = 0; i < plan->count; i++)
-        if (plan->list[i].kind == PEER_ROUTE_OVERLAY)
+        if (peer_route_has_tunnel(&plan->list[i]))
             write_peer(&plan->list[i], out);
 }
 

@@ -66,12 +66,12 @@ static char *set_peers(const struct worker_net *net, const struct buffer *rules)
 }
 
 static char *apply_table(struct route_applier *route_applier, const struct worker_net *net,
-                         const struct route_plan *plan)
+                         uint16_t port, const struct route_plan *plan)
 {
     scope(buffer_fini) struct buffer rules = {0};
     char *problem;
 
-    route_rules_write_table(net, plan, &rules);
+    route_rules_write_table(net, port, plan, &rules);
     if (buffer_equals(&rules, &route_applier->table) && route_rules_exist(net->name))
         return NULL;
     problem = run_nft(net, &rules);
@@ -147,13 +147,21 @@ static char *configure_overlay(struct route_applier *route_applier, const struct
     return problem;
 }
 
+static bool has_tunnels(const struct route_plan *plan)
+{
+    for (size_t i = 0; i < plan->count; i++)
+        if (peer_route_has_tunnel(&plan->list[i]))
+            return true;
+    return false;
+}
+
 static char *apply_overlay(struct route_applier *route_applier, const struct worker_net *net,
                            struct netlink *netlink, const struct segment *segment, uint16_t port,
                            const struct route_plan *plan, int *out_device)
 {
     char *problem;
 
-    if (port == 0 || route_plan_count(plan, PEER_ROUTE_OVERLAY) == 0)
+    if (port == 0 || !has_tunnels(plan))
         return remove_overlay(netlink, net);
     problem = overlay_bring_up(netlink, net, segment->mtu, out_device);
     return problem ? problem : configure_overlay(route_applier, net, *out_device, port, plan);
@@ -232,7 +240,7 @@ char *route_apply(struct route_applier *route_applier, struct worker_net *net,
     if (problem)
         return problem;
     route_plan_mark_manual(plan, &manual);
-    problem = apply_table(route_applier, net, plan);
+    problem = apply_table(route_applier, net, port, plan);
     if (!problem)
         problem = apply_peers(route_applier, net, plan);
     if (!problem)

@@ -19,6 +19,19 @@ bool peer_route_keeps_sources(const struct peer_route *peer_route)
            peer_route->machine.is_guarded;
 }
 
+bool peer_route_has_tunnel(const struct peer_route *peer_route)
+{
+    return peer_route->kind == PEER_ROUTE_OVERLAY || peer_route->is_tried;
+}
+
+bool peer_route_protects_ports(const struct route_plan *route_plan,
+                               const struct peer_route *peer_route)
+{
+    return (peer_route->kind == PEER_ROUTE_OVERLAY || peer_route->kind == PEER_ROUTE_BLOCKED) &&
+           !peer_route->is_manual && route_plan->machine.ports.count > 0 &&
+           peer_route->machine.ports.count > 0;
+}
+
 /* ---- machines */
 
 /* A segment as wide as 10.64.0.0/10 would leave no free subnet, so then only the address counts. */
@@ -74,6 +87,17 @@ static void add_worker(struct machine_addresses *machine, const Network__Peer *p
 {
     add_address(machine, peer->address);
     machine->is_guarded = peer->n_group_ids > 0;
+    for (size_t i = 0; machine->count > 0 && i < peer->host->n_ports; i++)
+        port_ranges_add(&machine->ports, peer->host->ports[i]->first, peer->host->ports[i]->last);
+}
+
+static void add_listener_port(struct machine_addresses *machine, const Network__Listener *listener)
+{
+    uint32_t address;
+
+    if (machine->ports.count > 0 && ipv4_parse(listener->address, &address) &&
+        (address == INADDR_ANY || address == machine->list[0]))
+        port_ranges_add(&machine->ports, listener->port, listener->port);
 }
 
 static void add_node(struct machine_addresses *machine, const Network__Node *node)
@@ -82,6 +106,7 @@ static void add_node(struct machine_addresses *machine, const Network__Node *nod
         if (!listener_is_guarded(node->listeners[i]))
             continue;
         add_address(machine, node->listeners[i]->address);
+        add_listener_port(machine, node->listeners[i]);
         machine->is_guarded = true;
     }
 }
@@ -131,6 +156,7 @@ static void omit_shared_addresses(struct route_plan *route_plan)
         const struct peer_route *peer_route = &route_plan->list[i];
 
         kept[i].is_guarded = peer_route->machine.is_guarded;
+        kept[i].ports = peer_route->machine.ports;
         for (size_t j = 0; j < peer_route->machine.count; j++) {
             uint32_t address = peer_route->machine.list[j];
             bool is_worker_address =
@@ -148,6 +174,37 @@ static void omit_shared_addresses(struct route_plan *route_plan)
     free(kept);
 }
 
+/* A reinstalled machine has the address of a worker that is still in the map. As in the overlay's
+ * configuration, the later peer counts. */
+static void settle_ports(struct route_plan *route_plan)
+{
+    const struct peer_route *end = route_plan->list + route_plan->count;
+
+    port_ranges_join(&route_plan->machine.ports, SIZE_MAX);
+    for (struct peer_route *one = route_plan->list; one < end; one++) {
+        struct port_ranges *ports = &one->machine.ports;
+
+        port_ranges_join(ports, SIZE_MAX);
+        for (const struct peer_route *later = one + 1; ports->count > 0 && later < end; later++)
+            if (later->machine.count > 0 && later->machine.list[0] == one->machine.list[0])
+                ports->count = 0;
+    }
+}
+
+static bool is_overlay_only(const Network__Map *map,
+                            const struct interface_addresses *local_addresses)
+{
+    struct cidr address;
+
+    for (size_t i = 0; i < map->n_peers; i++)
+        if (map->peers[i]->host->subnet &&
+            map->peers[i]->host->overlay != NETWORK__OVERLAY__OVERLAY_ALWAYS &&
+            cidr_of_address(map->peers[i]->address, &address) && !is_loopback(&address) &&
+            interface_address_find(local_addresses, &address))
+            return false;
+    return true;
+}
+
 void route_plan_build(const Network__Map *map, const Network__Peer *own,
                       const struct interface_addresses *local_addresses, struct route_plan *out)
 {
@@ -156,6 +213,7 @@ void route_plan_build(const Network__Map *map, const Network__Peer *own,
     subnets_of_machines(map, &machine_subnets);
     *out = (struct route_plan){.subnet = own->host->subnet,
                                .list = mem_new_array(struct peer_route, map->n_peers)};
+    out->is_overlay_only = is_overlay_only(map, local_addresses);
     add_worker(&out->machine, own);
     for (size_t i = 0; i < map->n_peers; i++) {
         struct peer_route peer_route = {.peer = map->peers[i]};
@@ -168,19 +226,37 @@ void route_plan_build(const Network__Map *map, const Network__Peer *own,
             interface_address_find(local_addresses, &peer_route.address))
             continue;
         peer_route.kind = peer_route_between(own, peer_route.peer);
+        peer_route.is_tried =
+            peer_route.kind == PEER_ROUTE_DIRECT && peers_have_overlay(own, peer_route.peer) &&
+            map->layout->task_encryption != NETWORK__TASK_ENCRYPTION__ENCRYPTION_OFF;
         add_worker(&peer_route.machine, peer_route.peer);
         out->list[out->count++] = peer_route;
     }
     add_nodes(map->layout, own, out);
     omit_shared_addresses(out);
+    settle_ports(out);
+}
+
+void route_plan_add_ports(struct route_plan *route_plan, const struct port_ranges *ports)
+{
+    if (route_plan->machine.ports.count == 0)
+        return;
+    port_ranges_add_all(&route_plan->machine.ports, ports);
+    port_ranges_join(&route_plan->machine.ports, SIZE_MAX);
+}
+
+static void machine_free(struct machine_addresses machine)
+{
+    free(machine.list);
+    port_ranges_free(machine.ports);
 }
 
 void route_plan_free(struct route_plan route_plan)
 {
     for (size_t i = 0; i < route_plan.count; i++)
-        free(route_plan.list[i].machine.list);
+        machine_free(route_plan.list[i].machine);
     free(route_plan.list);
-    free(route_plan.machine.list);
+    machine_free(route_plan.machine);
 }
 
 void route_plan_mark_manual(struct route_plan *route_plan, const struct subnet_set *manual)

@@ -10,6 +10,7 @@
 #include "proto/network.pb-c.h"
 #include "server/base/scope.h"
 #include "server/model/network/peer_route.h"
+#include "server/model/network/port_ranges.h"
 #include "server/model/network/subnet_set.h"
 #include "server/worker/network/routes/interfaces.h"
 
@@ -19,6 +20,9 @@ struct machine_addresses {
     uint32_t *list;
     size_t count;
     bool is_guarded; /* Security groups protect some of its ports. */
+    /* The ports of its tasks and listeners at its worker's address, sorted and disjoint. Empty if
+     * the worker's address is not IPv4, or the map has no ports of it. */
+    struct port_ranges ports;
 };
 
 struct peer_route {
@@ -26,12 +30,14 @@ struct peer_route {
     struct cidr address; /* The peer's address. */
     enum peer_route_kind kind;
     struct machine_addresses machine;
+    bool is_tried;  /* The route is direct, but a tunnel is set up to find out whether it works. */
     bool is_manual; /* The operator has a route into its subnet; see route_plan_mark_manual(). */
 };
 
 struct route_plan {
     uint32_t subnet; /* This worker's subnet; `machine` is its host. */
     struct machine_addresses machine;
+    bool is_overlay_only;    /* No worker of this host has routes outside the overlay. */
     struct peer_route *list; /* In the order of the peers. */
     size_t count;
 };
@@ -46,6 +52,9 @@ void route_plan_build(const Network__Map *map, const Network__Peer *own,
 void route_plan_free(struct route_plan route_plan);
 SCOPED(struct route_plan, route_plan_free);
 
+/* Add ports of this worker's tasks that the map may not have yet. */
+void route_plan_add_ports(struct route_plan *route_plan, const struct port_ranges *ports);
+
 /* Mark the routes to these subnets as manually configured. */
 void route_plan_mark_manual(struct route_plan *route_plan, const struct subnet_set *manual);
 
@@ -55,3 +64,10 @@ size_t route_plan_count(const struct route_plan *route_plan, enum peer_route_kin
  * do if it has a route back. If it may have none, they still do where security groups protect it,
  * because they would otherwise be admitted as the host that they run on. */
 bool peer_route_keeps_sources(const struct peer_route *peer_route);
+
+/* Return whether the overlay is configured for the peer. */
+bool peer_route_has_tunnel(const struct peer_route *peer_route);
+
+/* Return whether the two hosts may call each other's `ports` only through the overlay. */
+bool peer_route_protects_ports(const struct route_plan *route_plan,
+                               const struct peer_route *peer_route);

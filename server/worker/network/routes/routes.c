@@ -15,6 +15,7 @@
 #include "server/worker/network/network.h"
 #include "server/worker/network/network_range.h"
 #include "server/worker/network/routes/overlay.h"
+#include "server/worker/network/routes/overlay_report.h"
 #include "server/worker/network/routes/route_apply.h"
 #include "server/worker/network/routes/route_rules.h"
 #include "server/worker/network/routes/routing.h"
@@ -186,8 +187,10 @@ static char *run_round(struct routes *routes, const struct map_round *round, str
     const struct agreement_input input = {round->map, round->own, routes->zone, routes->address};
     scope(interface_addresses_free) struct interface_addresses local_addresses = {0};
     scope(route_plan_free) struct route_plan plan = {0};
+    scope(port_ranges_free) struct port_ranges ports = {0};
     struct segment segment = {0};
     struct cidr address;
+    Network__TaskEncryption encryption;
     char *problem;
     int agreed = agreement_update(net, &input), r = agreed;
 
@@ -203,14 +206,23 @@ static char *run_round(struct routes *routes, const struct map_round *round, str
     log_conflict(routes, agreed == AGREEMENT_CONTESTED);
     if (!round->map) /* The saved map is lost, so leave the routes unchanged. */
         return NULL;
+    encryption = round->map->layout->task_encryption;
+    if (encryption != NETWORK__TASK_ENCRYPTION__ENCRYPTION_UNAVAILABLE &&
+        !loopback_contains(routes->address))
+        ports = overlay_ports(&round->ports);
+    overlay_report_ports(&ports, round->host);
     if (agreed == 0 && !loopback_contains(routes->address))
         route_plan_build(round->map, round->own, &local_addresses, &plan);
+    route_plan_add_ports(&plan, &ports);
     r = keep_for_balancer(routes, net, &plan);
     if (r < 0)
         return failure("cannot retain the routes for the load balancers", r);
     problem = route_apply(&routes->applier, net, netlink, &segment,
                           (uint16_t)round->host->overlay_port, &plan);
     log_missing_routes(routes, &plan);
+    round->host->is_overlay_ready = encryption == NETWORK__TASK_ENCRYPTION__ENCRYPTION_WHEN_READY &&
+                                    agreed == 0 && !problem &&
+                                    overlay_is_ready(round->map->layout, &plan);
     return problem;
 }
 
@@ -230,11 +242,13 @@ static void write_relevant(const struct map_round *round, struct buffer *out)
         return;
     layout.nodes = round->map->layout->nodes;
     layout.n_nodes = round->map->layout->n_nodes;
+    layout.task_encryption = round->map->layout->task_encryption;
     map.layout = &layout;
     map.peers = round->map->peers;
     map.n_peers = round->map->n_peers;
     map.complete = true; /* Without peers, a map must still differ from none. */
     append_packed(&map.base, out);
+    buffer_append(out, round->ports.list, round->ports.count * sizeof *round->ports.list);
 }
 
 static char *reconcile(void *context, const struct map_round *round)

@@ -20,6 +20,7 @@ enum {
     SUBNETS_FIRST = 20210000, /* First routing table numbers. */
     MACHINES_FIRST = 20220000,
     RULE_PRIORITY = 32000, /* The main table's rule has priority 32766. */
+    ANY_SOURCE_PRIORITY = 32001,
 };
 
 static_assert(sizeof(struct routing_entry) == sizeof(struct cidr) + 2 + 4 + 4 + 16 + 16, "padding");
@@ -108,8 +109,15 @@ static void plan_rules(const struct route_plan *plan, bool has_ipv6, struct rout
 
     plan_rule(subnet, table, out);
     plan_rule(subnet, table_of_machines(plan->subnet), out);
-    for (size_t i = 0; i < plan->machine.count; i++)
-        plan_rule(cidr_of_tasks(plan->machine.list[i], 32, false), table, out);
+    for (size_t i = 0; i < plan->machine.count; i++) {
+        const struct cidr address = cidr_of_tasks(plan->machine.list[i], 32, false);
+
+        plan_rule(address, table, out);
+        if (plan->machine.ports.count > 0)
+            plan_rule(address, table_of_machines(plan->subnet), out);
+    }
+    if (plan->machine.ports.count > 0)
+        plan_rule((struct cidr){0}, table_of_machines(plan->subnet), out);
     if (has_ipv6)
         plan_rule(cidr_of_tasks(plan->subnet, WORKER_SUBNET_PREFIX, true), table, out);
 }
@@ -251,7 +259,8 @@ static void begin_rule(struct netlink *netlink, uint32_t subnet, const struct ro
 
     put_address(message, FRA_SRC, &rule->block, rule->block.bytes);
     mnl_attr_put_u32(message, FRA_TABLE, rule->table);
-    mnl_attr_put_u32(message, FRA_PRIORITY, RULE_PRIORITY);
+    mnl_attr_put_u32(message, FRA_PRIORITY,
+                     rule->block.prefix ? RULE_PRIORITY : ANY_SOURCE_PRIORITY);
     mnl_attr_put_u8(message, FRA_PROTOCOL, PROTOCOL);
     if (rule->table == table_of_machines(subnet)) {
         mnl_attr_put_u32(message, FRA_FWMARK, ROUTING_MARK);

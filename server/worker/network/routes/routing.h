@@ -6,8 +6,8 @@
  *   main table     peers' subnets, for the host's own packets; their source is the gateway
  *   subnet table   the same, for packets from the worker's subnet or addresses: each worker on
  *                  a host has its own overlay, and peers accept its packets only from that one
- *   machine table  the addresses of peers behind the overlay, for packets from the worker's
- *                  subnet that have ROUTING_MARK (route_rules.h)
+ *   machine table  the addresses of peers behind the overlay, for packets that have ROUTING_MARK
+ *                  (route_rules.h). The worker whose subnet or address is their source goes first
  */
 #pragma once
 

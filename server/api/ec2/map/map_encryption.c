@@ -1,0 +1,55 @@
+#include "server/api/ec2/map/map_encryption.h"
+
+#include <netinet/in.h>
+
+#include "server/api/operator/settings/stored.h"
+#include "server/api/state/tables.h"
+#include "server/base/err.h"
+#include "server/base/text.h"
+#include "server/migrations/state/levels.h"
+#include "server/model/network/cidr.h"
+
+int map_encryption_setting(struct txn *txn, Network__TaskEncryption *out)
+{
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    const Operator__StoredSetting *setting;
+    int r = stored_settings_get(txn, &stored);
+
+    if (r < 0)
+        return err_up(r);
+    setting = stored_settings_find(stored, TASK_ENCRYPTION_SETTING);
+    if (setting && text_equals(setting->value, "off"))
+        *out = NETWORK__TASK_ENCRYPTION__ENCRYPTION_OFF;
+    else if (setting && text_equals(setting->value, "when-ready"))
+        *out = NETWORK__TASK_ENCRYPTION__ENCRYPTION_WHEN_READY;
+    else
+        *out = NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON;
+    return 0;
+}
+
+int map_encryption(struct txn *txn, Network__TaskEncryption *out)
+{
+    scope(settings_record_free) State__Settings *settings = NULL;
+    int r = table_settings(txn, &settings);
+
+    if (r < 0)
+        return err_up(r);
+    if (settings && !settings_are_before(settings, LEVEL_TASK_ENCRYPTION))
+        return err_up(map_encryption_setting(txn, out));
+    *out = NETWORK__TASK_ENCRYPTION__ENCRYPTION_UNAVAILABLE;
+    return 0;
+}
+
+bool peer_is_remote(const Network__Peer *peer)
+{
+    uint32_t address;
+
+    if (!peer->host || text_equals(peer->address, "::1"))
+        return false;
+    return !ipv4_parse(peer->address, &address) || address >> IN_CLASSA_NSHIFT != IN_LOOPBACKNET;
+}
+
+bool peer_delays_encryption(const Network__Peer *peer)
+{
+    return peer_is_remote(peer) && peer->host->subnet && !peer->host->is_overlay_ready;
+}
