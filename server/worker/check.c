@@ -235,7 +235,9 @@ static void check_filter(struct report *report)
 
     if (reason)
         add_line(report, DEGRADED, "filter",
-                 "security groups and network ACLs are not enforced here: %s", reason);
+                 "containers and listeners that security groups protect do not start here, except "
+                 "in a lab: %s",
+                 reason);
     else
         add_line(report, GOOD, "filter", "security groups and network ACLs, enforced by nftables");
 }

@@ -24,6 +24,7 @@
 #include "server/worker/metadata/metadata.h"
 #include "server/worker/meter.h"
 #include "server/worker/network/filter/filter_reconciler.h"
+#include "server/worker/network/loopback.h"
 #include "server/worker/network/map/map_watch.h"
 #include "server/worker/network/names/name_agent.h"
 #include "server/worker/network/network_reconciler.h"
@@ -70,6 +71,7 @@ struct worker {
     bool serves_balancers; /* These three fields are saved for reopening the balancer. */
     bool encrypts;
     bool has_containers;
+    bool lacks_filter;  /* It refuses containers that security groups protect. */
     bool runs_programs; /* The worker runs real (not hollow) tasks or a load balancer. */
     bool is_leaving;
     void (*on_left)(void *context); /* This and `context` are as in worker_config. */
@@ -409,6 +411,8 @@ static void on_health_checked(void *context, const char *impairment)
 {
     struct worker *worker = context;
 
+    if (!*impairment && worker->lacks_filter)
+        impairment = "it has no packet filter to enforce security groups";
     worker_core_set_impairment(worker->core, impairment);
 }
 
@@ -609,6 +613,8 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
                                                .context = worker});
     worker->shutdown = shutdown_open(loop, worker->link, worker->core);
     open_prefetch(worker, loop, config);
+    worker->lacks_filter =
+        config->oci && config->filter_impairment && !loopback_contains(config->address);
     worker->meter = meter_new(loop, &(struct meter_config){.link = worker->link,
                                                            .dir = worker->dir,
                                                            .choice = worker->choice,

@@ -707,8 +707,8 @@ const struct flag worker_flags[] = {
      "addresses, at as many consecutive addresses starting here [none]",
      FIELD(balancer_ipv6)},
     {"security-groups", "ID,…",
-     "security groups of this machine, which protect the ports of its bridge and host tasks [none: "
-     "the ports are open]",
+     "security groups of this machine, which protect the ports of its bridge and host tasks [the "
+     "default group]",
      FIELD(security_groups)},
     {"public-addresses", "ADDRESS,…",
      "with --runtime runc: unused IPv4 addresses, or ranges such as 192.0.2.100-192.0.2.120, for "

@@ -34,6 +34,7 @@ def site(tmp_path_factory):
         elb = made.client("elbv2")
         balancer = elb.create_load_balancer(Name="inner", Scheme="internal")["LoadBalancers"][0]["LoadBalancerArn"]
         elb.create_listener(LoadBalancerArn=balancer, Protocol="HTTP", Port=80, DefaultActions=RESPOND)
+        made.client("ec2").authorize_security_group_ingress(GroupName="default", IpProtocol="tcp", FromPort=80, ToPort=80, CidrIp="192.168.1.0/24")
         yield made
 
 
@@ -89,12 +90,10 @@ def test_a_worker_that_cannot_filter(site):
     assert re.search(r"old .*us-east-1a", terminal.follow("%.*s: if `cais workers list`"))
     ecs.delete_service(cluster="old", service="unplaced", force=True)
 
-    # A task with the default group is placed there, even if that group has been closed.
-    ec2 = site.client("ec2")
-    (default,) = ec2.describe_security_groups(Filters=[{"Name": "group-name", "Values": ["default"]}])["SecurityGroups"]
-    ec2.revoke_security_group_ingress(GroupId=default["GroupId"], IpPermissions=default["IpPermissions"])
-    serve("unfiltered")
-    assert "no family bridge" in terminal.follow("or ask `cais worker --check`", succeeds=None)
+    network = {"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"]}}
+    (task,) = ecs.start_task(cluster="old", containerInstances=[worker], taskDefinition="web", networkConfiguration=network)["tasks"]
+    terminal.read(lambda: ecs.describe_tasks(cluster="old", tasks=[task["taskArn"]])["tasks"][0].get("stoppedReason"))
+    assert "no family bridge" in terminal.follow("security groups: `cais worker --check`", succeeds=None)
 
 
 @pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))

@@ -263,7 +263,10 @@ def test_an_internal_load_balancer_uses_the_floating_address_only_on_request(clu
     group = elb.create_target_group(Name="inner", Protocol="TCP", Port=TARGET[1], TargetType="ip", VpcId="vpc-0123456789abcdef0")
     group = group["TargetGroups"][0]["TargetGroupArn"]
     elb.register_targets(TargetGroupArn=group, Targets=[{"Id": TARGET[0]}])
-    balancer = elb.create_load_balancer(Name="inner", Type="network", Scheme="internal")["LoadBalancers"][0]["LoadBalancerArn"]
+    (balancer,) = elb.create_load_balancer(Name="inner", Type="network", Scheme="internal")["LoadBalancers"]
+    cluster.site.client("ec2").authorize_security_group_ingress(GroupId=balancer["SecurityGroups"][1], IpProtocol="tcp", FromPort=5432,
+                                                                ToPort=5432, CidrIp=f"{cluster.office.address}/32")
+    balancer = balancer["LoadBalancerArn"]
     elb.create_listener(LoadBalancerArn=balancer, Protocol="TCP", Port=5432, DefaultActions=[{"Type": "forward", "TargetGroupArn": group}])
     for node in cluster.nodes:
         wait_until(f"{node.name} serves it", lambda: fetch(cluster.office, node.address, port=5432))

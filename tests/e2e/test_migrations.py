@@ -77,6 +77,16 @@ def test_an_open_default_group_keeps_its_rule_which_can_be_revoked(first):
     assert not default_group()["ipPermissions"]
 
 
+def test_load_balancers_stay_open_by_groups_of_which_the_doctor_reports_the_internal_ones(fourth):
+    upgrade(fourth)
+    groups = call(fourth, "ec2.DescribeSecurityGroups")["securityGroupInfo"]
+    added = {group["groupName"].split("/")[1]: group for group in groups if group["groupName"].startswith("elb:")}
+    assert set(added) == {"sql", "six", "inner", "hello-0102e2cb6b164e9c", "c-notes-f58ccf08-http"}
+    assert all("0.0.0.0/0" in json.dumps(group["ipPermissions"]) for group in added.values())
+    findings = json.loads(fourth.run_cais("m1", "doctor", "--json", check=False))["findings"]
+    assert {each["subject"].split("/")[1] for each in findings if each["subject"].startswith("security group elb:")} == {"sql", "six", "inner"}
+
+
 def test_no_record_keeps_a_mark_of_its_level(fourth):
     marks = {"meta": "guarded_default", "load_balancer": "avoids_floating_addresses", "certificate_order": "renews_only_if_used",
              "db_instance": "follows_class"}

@@ -136,6 +136,7 @@ def test_cloud_map_has_ipv6_addresses(world):
 
 
 def test_a_task_makes_way_for_one_that_names_its_port(world):
+    world.ec2.authorize_security_group_ingress(GroupName="default", IpProtocol="tcp", FromPort=80, ToPort=80, CidrIp="192.168.1.1/32")
     fixed = run_on(world.site, "FARGATE_SPOT", "fixed", taskDefinition="bridge")
     await_answer(fixed, lambda: harness.fetch((world.b.address, 80)))
     port = wait_until("another port is shown", lambda: next((port for _, port, _ in bindings_of(world, world.shared) if port != 80), None))

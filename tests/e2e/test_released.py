@@ -63,14 +63,15 @@ def test_a_lab_resumes_with_its_workers_service_and_data(source, fresh_lab):
 
 @each_of([released.PREVIOUS])
 def test_doctor_names_what_the_upgrade_changes_until_the_level_rises(state):
-    def changes():
+    def changes(about=""):
         findings = json.loads(state.run_cais("m1", "doctor", "--json", check=False))["findings"]
-        return {finding["subject"] for finding in findings if finding["check"] == "upgrade"}
+        return {finding["subject"] for finding in findings if finding["check"] == "upgrade" and about in finding["text"]}
 
     state.open_directory("--max-level", state.level)
     named = changes()
     assert {"load balancer sql", "DB instance shop", "service new/unchecked"} <= named
-    assert not {"load balancer six", "load balancer inner", "DB instance classed"} & named
+    assert not {"load balancer shop", "DB instance classed"} & named
+    assert {"load balancer six", "load balancer inner"} <= changes("default security group") - changes("floating addresses")
     upgrades.stop(state, "m1")
     state.start("m1")
     harness.wait_until("the level rises", lambda: state.status("m1")["level"] > state.level)

@@ -244,7 +244,7 @@ static const struct {
     {"elbv2.SetSubnets", "{\"LoadBalancerArn\":\"@load_balancer_arn\",\"Subnets\":["
                          "\"?subnet-us-east-1a|subnet-us-east-1b\"]}"},
     {"elbv2.SetSecurityGroups", "{\"LoadBalancerArn\":\"@load_balancer_arn\",\"SecurityGroups\":["
-                                "\"sg-12345678\"]}"},
+                                "\"sg-0ca15000000000000\"]}"},
     {"elbv2.SetIpAddressType",
      "{\"LoadBalancerArn\":\"@load_balancer_arn\",\"IpAddressType\":\"ipv4\"}"},
     {"elbv2.CreateTargetGroup", "{\"Name\":\"?g|h\",\"Protocol\":\"HTTP\",\"Port\":80}"},

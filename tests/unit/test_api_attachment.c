@@ -214,7 +214,7 @@ static void tear_down(void)
 
 TEST(a_task_is_in_the_subnet_of_its_zone_and_in_its_groups)
 {
-    const char *groups = TEXT("'%s','sg-0123abcd','%s'", group, group);
+    const char *groups = TEXT("'%s','%s','%s'", group, default_group(), group);
     const char *id = run_in(
         network(TEXT("'%s','%s'", subnet_b, subnet_a), groups, ",'assignPublicIp':'ENABLED'"));
     scope(map_free) Network__Map *map = NULL;
@@ -526,7 +526,7 @@ TEST(a_target_timeout_behind_security_groups_gets_an_event_about_the_missing_rul
     const char *targets = autofree(make_group("web", TEXT(",'VpcId':'%s','TargetType':'ip'", vpc)));
     char ids[WORLD_WORKERS][33];
 
-    free(make_listener(make_front(""), 80, targets));
+    free(make_listener(make_front(TEXT("'%s'", default_group())), 80, targets));
     create_service(TEXT("%s,'loadBalancers':[{'targetGroupArn':'%s','containerName':'app',"
                         "'containerPort':80}]",
                         own_network(), targets));
@@ -554,7 +554,8 @@ TEST(a_load_balancer_is_in_the_vpc_and_zones_of_its_subnets)
         strcmp(text_at(json, "LoadBalancers.0.AvailabilityZones.0.SubnetId"), subnet_a) == 0;
 
     ck_assert_str_eq(text_at(json, "LoadBalancers.0.VpcId"), vpc);
-    ck_assert_str_eq(text_at(json, "LoadBalancers.0.SecurityGroups.0"), default_group());
+    ck_assert(!strcmp(text_at(json, "LoadBalancers.0.SecurityGroups.0"), default_group()) ||
+              !strcmp(text_at(json, "LoadBalancers.0.SecurityGroups.1"), default_group()));
     ck_assert_str_eq(text_at(json, "LoadBalancers.0.AvailabilityZones.0.ZoneName"),
                      is_a ? "us-east-1a" : "us-east-1b");
     json_decref(json);
@@ -586,7 +587,7 @@ TEST(a_load_balancer_accepts_nothing_of_another_vpc)
                       front, autofree(make_group("usual", "")));
 }
 
-TEST(nodes_are_members_and_only_made_groups_guard_their_listeners)
+TEST(nodes_are_members_and_only_groups_that_refuse_someone_guard_their_listeners)
 {
     const char *front = make_front("");
     scope(map_free) Network__Map *open = NULL;

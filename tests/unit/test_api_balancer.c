@@ -129,10 +129,13 @@ TEST(security_groups_are_accepted_and_shown)
     json_t *json = balancing_ok("DescribeLoadBalancers", "{'LoadBalancerArns':['%s']}", arn);
 
     ck_assert_text(json, "LoadBalancers.0.SecurityGroups.0", DEFAULT_GROUP_ID);
+    ck_assert(vpc_id_is_user_created(text_at(json, "LoadBalancers.0.SecurityGroups.1")));
     json_decref(json);
+    ck_assert_refuses("SetSecurityGroups", "InvalidSecurityGroup", "sg-12345678",
+                      "{'LoadBalancerArn':'%s','SecurityGroups':['sg-12345678']}", arn);
     json = balancing_ok("SetSecurityGroups",
-                        "{'LoadBalancerArn':'%s','SecurityGroups':['sg-12345678']}", arn);
-    ck_assert_text(json, "SecurityGroupIds.0", "sg-12345678");
+                        "{'LoadBalancerArn':'%s','SecurityGroups':['" DEFAULT_GROUP_ID "']}", arn);
+    ck_assert_text(json, "SecurityGroupIds.0", DEFAULT_GROUP_ID);
     json_decref(json);
     json = balancing_ok("SetIpAddressType", "{'LoadBalancerArn':'%s','IpAddressType':'ipv4'}", arn);
     ck_assert_text(json, "IpAddressType", "ipv4");

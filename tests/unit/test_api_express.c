@@ -97,7 +97,7 @@ TEST(they_are_listed_apart)
     ",\"value\":\"1\"}],\"secrets\":[{\"name\":\"S\",\"valueFrom\":\"arn:s\"}],"                   \
     "\"repositoryCredentials\":{\"credentialsParameter\":\"arn:c\"},\"awsLogsConfiguration\":{"    \
     "\"logGroup\":\"g\",\"logStreamPrefix\":\"p\"}},\"networkConfiguration\":{\"subnets\":["       \
-    "\"subnet-us-east-1a\"],\"securityGroups\":[\"sg-12345678\"]},\"scalingTarget\":{"             \
+    "\"subnet-us-east-1a\"],\"securityGroups\":[\"sg-0ca15000000000000\"]},\"scalingTarget\":{"    \
     "\"minTaskCount\":2,\"maxTaskCount\":4,\"autoScalingMetric\":\"AVERAGE_MEMORY\","              \
     "\"autoScalingTargetValue\":70},\"tags\":[{\"key\":\"team\",\"value\":\"quay\"}]}"
 
@@ -108,7 +108,8 @@ TEST(an_express_service_is_created_with_the_requested_settings)
 
     ck_assert_str_eq(text_at(json, "service.tags.0.value"), "quay");
     ck_assert_str_eq(text_at(json, FIRST "networkConfiguration.subnets.0"), "subnet-us-east-1a");
-    ck_assert_str_eq(text_at(json, FIRST "networkConfiguration.securityGroups.0"), "sg-12345678");
+    ck_assert_str_eq(text_at(json, FIRST "networkConfiguration.securityGroups.0"),
+                     "sg-0ca15000000000000");
     ck_assert_str_eq(text_at(json, FIRST "cpuArchitecture"), "ARM64");
     ck_assert_str_eq(text_at(json, FIRST "scalingTarget.autoScalingMetric"), "AVERAGE_MEMORY");
     ck_assert_str_eq(text_at(json, FIRST "primaryContainer.awsLogsConfiguration.logGroup"), "g");

@@ -361,7 +361,7 @@ TEST(a_group_checks_what_it_refers_to)
     refused(CREATE, SIZED TEMPLATE_WEB ",'vpc_zone_identifier':'subnet-1'", "does not exist");
     ok("autoscaling:CreateLaunchConfiguration",
        "'launch_configuration_name':'old','image_id':'ami-1','instance_type':'t2.micro','security_"
-       "groups':['sg-12345678']");
+       "groups':['sg-0ca16000000000000']");
     refused(CREATE, SIZED "'launch_configuration_name':'old'", "security group");
     ok("ec2:DescribeSubnets", "'filter':[{'name':'availability-zone','value':['us-east-1b']}]");
     save("subnet", "SubnetSet.0.SubnetId");

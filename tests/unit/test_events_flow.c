@@ -311,7 +311,7 @@ TEST(a_task_is_run_with_its_target_s_parameters)
         "'" ARN
         "cluster/default','count':3,'enableECSManagedTags':true,'enableExecuteCommand':true,"
         "'group':'g','networkConfiguration':{'awsvpcConfiguration':{'subnets':['subnet-a'],"
-        "'securityGroups':['sg-0123456789abcdef0'],'assignPublicIp':'ENABLED'}},'overrides':{'"
+        "'securityGroups':['sg-0ca15000000000000'],'assignPublicIp':'ENABLED'}},'overrides':{'"
         "containerOverrides':["
         "{"
         "'name':'app','command':['7']}],'inferenceAcceleratorOverrides':[]},'placementConstraints':"

@@ -363,7 +363,7 @@ TEST(a_scheduled_task_is_run_with_its_ecs_parameters)
         "'group':'g'",
         "'platformVersion':'LATEST'",
         "'subnets':['subnet-a']",
-        "'securityGroups':['sg-0123456789abcdef0']",
+        "'securityGroups':['sg-0ca15000000000000']",
         "'assignPublicIp':'ENABLED'",
         "'capacityProviderStrategy':[{'capacityProvider':'FARGATE','weight':1,'base':2}]",
         "'enableECSManagedTags':true",
@@ -379,7 +379,7 @@ TEST(a_scheduled_task_is_run_with_its_ecs_parameters)
     start_task_schedule(
         "'EcsParameters':{'TaskDefinitionArn':'job','TaskCount':3,'Group':'g',"
         "'NetworkConfiguration':{'awsvpcConfiguration':{'Subnets':['subnet-a'],"
-        "'SecurityGroups':['sg-0123456789abcdef0'],'AssignPublicIp':'ENABLED'}},"
+        "'SecurityGroups':['sg-0ca15000000000000'],'AssignPublicIp':'ENABLED'}},"
         "'CapacityProviderStrategy':[{'capacityProvider':'FARGATE','weight':1,'base':2}],"
         "'PlatformVersion':'LATEST','EnableECSManagedTags':true,'EnableExecuteCommand':true,"
         "'PlacementConstraints':[{'type':'memberOf','expression':'attribute:a exists'}],"

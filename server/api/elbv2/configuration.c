@@ -1,12 +1,13 @@
 #include "server/api/elbv2/configuration.h"
 
+#include <errno.h>
 #include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "proto/codec/message.h"
-#include "server/api/ec2/interfaces/vpc_choice.h"
 #include "server/api/elbv2/attributes.h"
+#include "server/api/elbv2/balancer/own_group.h"
 #include "server/api/elbv2/configuration_floating.h"
 #include "server/api/elbv2/configuration_group.h"
 #include "server/api/elbv2/nodes.h"
@@ -144,17 +145,15 @@ static void add_listener(struct reading *reading, const State__LoadBalancer *bal
         balancer__listener__free_unpacked(listener, NULL);
 }
 
-/* Only user-created groups restrict listeners. */
 static int add_balancer(struct reading *reading, const State__LoadBalancer *balancer)
 {
     scope(scan_fini) struct scan scan = scan_listeners(reading->txn, balancer->seq);
     const State__Listener *record;
-    struct vpc_choice network;
+    bool is_guarded = false;
 
-    scan.error = vpc_choice_read(reading->txn, balancer_vpc_names(balancer), &network);
+    scan.error = balancer_is_guarded(reading->txn, reading->settings, balancer, &is_guarded);
     while (scan_next(&scan, &record))
-        add_listener(reading, balancer, record, network.has_custom_group);
-    vpc_choice_fini(&network);
+        add_listener(reading, balancer, record, is_guarded);
     return err_up(scan.error);
 }
 
@@ -310,7 +309,11 @@ int configuration_read(struct txn *txn, struct target_cache *cache, const State_
 int configuration_read_listeners(struct txn *txn, const State__Worker *node,
                                  Balancer__Configuration **out)
 {
-    struct reading reading = {.txn = txn, .node = node};
+    scope(settings_record_free) State__Settings *settings = NULL;
+    int r = table_settings(txn, &settings);
+    struct reading reading = {.txn = txn, .settings = settings, .node = node};
 
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     return err_up(build_with(read_listeners, &reading, out));
 }

@@ -9,7 +9,6 @@
 struct known_balancer {
     State__LoadBalancer *record;
     char *path; /* The name by which its listeners refer to it. */
-    bool is_guarded;
 };
 
 struct walk {
@@ -25,13 +24,9 @@ static int read_balancers(struct txn *txn, struct walk *walk)
     const State__LoadBalancer *record;
 
     while (scan_next(&scan, &record)) {
-        struct vpc_choice network = {0};
-
-        scan.error = vpc_choice_read(txn, balancer_vpc_names(record), &network);
         walk->balancers = mem_resize(walk->balancers, walk->count + 1, sizeof *walk->balancers);
-        walk->balancers[walk->count++] = (struct known_balancer){
-            scan_take(&scan), balancer_path(record), network.has_custom_group};
-        vpc_choice_fini(&network);
+        walk->balancers[walk->count++] =
+            (struct known_balancer){scan_take(&scan), balancer_path(record)};
     }
     return err_up(scan.error);
 }
@@ -48,14 +43,14 @@ static void visit_at(const struct walk *walk, struct node_port port, const char 
 static void visit_listener(const struct walk *walk, const State__Worker *worker,
                            const Balancer__Listener *listener, bool is_udp)
 {
-    struct node_port port = {.worker = worker, .port = listener->port, .is_udp = is_udp};
+    struct node_port port = {.worker = worker,
+                             .port = listener->port,
+                             .is_udp = is_udp,
+                             .is_guarded = listener->is_guarded};
 
-    for (size_t i = 0; i < walk->count && !port.balancer; i++) {
-        if (text_equals(walk->balancers[i].path, listener->load_balancer)) {
+    for (size_t i = 0; i < walk->count && !port.balancer; i++)
+        if (text_equals(walk->balancers[i].path, listener->load_balancer))
             port.balancer = walk->balancers[i].record;
-            port.is_guarded = walk->balancers[i].is_guarded;
-        }
-    }
     visit_at(walk, port, listener->address, false);
     visit_at(walk, port, listener->ipv6_address, false);
     visit_at(walk, port, listener->shared_address, true);

@@ -565,8 +565,8 @@ static int add_start_terms(struct assembly *all, const State__Task *task,
     if (worker)
         r = aws_start_add(all->dispatch, all->settings, worker, spec, assignment);
     if (r >= 0)
-        r = efs_grants_add(turn->txn, all->settings, spec, worker ? worker->zone : NULL,
-                           turn->wall_ms, assignment);
+        r = efs_grants_add(turn->txn, all->settings, spec, task->worker_seq, turn->wall_ms,
+                           assignment);
     return err_up(r < 0 ? r : existing_volumes_add(turn->txn, task, spec, assignment));
 }
 

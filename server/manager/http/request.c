@@ -8,6 +8,7 @@
 #include "proto/codec/message.h"
 #include "proto/level/level.h"
 #include "proto/limits/consensus.h"
+#include "server/api/ec2/foreign_groups.h"
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/cleared_fields.h"
@@ -207,6 +208,8 @@ static void parse(void *context)
     if (!request_check->problem && request_check->request)
         request_check->problem =
             unsupported_policy_problem(exchange->operation, request_check->request);
+    if (!request_check->problem && request_check->request && !exchange->api->config.lab_panel)
+        request_check->problem = foreign_group_problem(request_check->request);
     if (request_check->request &&
         request_check->request->descriptor == &ecs__register_task_definition_request__descriptor)
         empty_lists_record((Ecs__RegisterTaskDefinitionRequest *)request_check->request);

@@ -30,5 +30,5 @@ bool agent_pools_volumes(const char *version);
 /* The first release whose worker allows containers nothing of its machine by default. */
 #define AGENT_CONFINING_RELEASE "0.5.0"
 
-/* The same for setting up a tunnel to a neighbour before it is used. */
+/* Return whether the agent sets up a tunnel to a neighbour before it is used. */
 bool agent_tries_tunnels(const char *version);

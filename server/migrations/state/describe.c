@@ -6,6 +6,7 @@
 #include "server/api/elbv2/nodes.h"
 #include "server/api/operator/doctor/api.h"
 #include "server/api/operator/doctor/upgrade.h"
+#include "server/migrations/state/default_group.h"
 #include "server/migrations/state/lacking_rights.h"
 #include "server/migrations/state/unchecked_services.h"
 #include "server/migrations/state/unverified_mail.h"
@@ -83,6 +84,17 @@ const struct upgrade_change upgrade_changes[] = {
      "its tasks do not start, even if a worker's own files have their secrets",
      "If that use is intended, run"},
     {LEVEL_SERVICE_ROLES, find_service_roles_without_rights, "its deployments are refused", "Run"},
+    {LEVEL_DEFAULT_GROUP, find_unfiltered_balancers,
+     "the default security group filters its listeners, and a new group keeps them open to all",
+     "To choose its clients yourself, give it a group of yours now, with `aws elbv2 "
+     "set-security-groups` (docs/reference/security-groups.md)."},
+    {LEVEL_DEFAULT_GROUP, find_unfiltered_ports,
+     "the default security group filters it, and a new group keeps it open to all",
+     "To choose its clients yourself, give the workers groups of yours now "
+     "(docs/reference/vpc.md)."},
+    {LEVEL_DEFAULT_GROUP, find_unfiltered_mounts,
+     "its security groups apply to bridge and host tasks, and a new rule admits their workers",
+     "To choose those yourself, admit their groups on TCP port 2049 now (docs/reference/efs.md)."},
     {LEVEL_UNMARKED_RECORDS, find_exposed_balancers,
      "it does not answer at floating addresses, because it is internal",
      "If clients use those, give it the tag " FLOATING_TAG "=on now."},

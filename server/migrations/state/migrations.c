@@ -6,6 +6,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/state/tables_write.h"
 #include "server/base/endian.h"
+#include "server/migrations/state/default_group.h"
 #include "server/migrations/state/steps.h"
 #include "server/migrations/state/unverified_mail.h"
 
@@ -27,6 +28,8 @@ static const struct step {
     {LEVEL_COMPACT_TASKS, .run = task_migration_begin},
     {LEVEL_REFERENCES, .run = index_references, .runs_on_bootstrap = true},
 
+    {LEVEL_DEFAULT_GROUP, .run = keep_listeners_open},
+    {LEVEL_DEFAULT_GROUP, .run = keep_ports_and_mounts_open},
     {LEVEL_UNMARKED_RECORDS, .run = store_open_default_group},
     {LEVEL_UNMARKED_RECORDS, .run = unmark_load_balancers},
     {LEVEL_UNMARKED_RECORDS, .run = unmark_certificates},

@@ -36,6 +36,13 @@ bool layout_is_open(const Network__Layout *layout)
            allows_everything(group->egress, group->n_egress);
 }
 
+struct machine_groups machine_groups_of(const Network__Layout *layout, const Network__Peer *own)
+{
+    return own && own->n_group_ids > 0
+               ? (struct machine_groups){own->group_ids, own->n_group_ids}
+               : (struct machine_groups){layout->machine_group_ids, layout->n_machine_group_ids};
+}
+
 static bool has_vpcs(const Network__Layout *layout)
 {
     for (size_t i = 0; i < layout->n_subnets; i++)
@@ -154,10 +161,12 @@ static void add_task(struct needs *needs, const Network__Attachment *attachment)
     add_rules(needs, subnet->vpc_id, subnet->acl->egress, subnet->acl->n_egress);
 }
 
-static void add_machine(struct needs *needs, const Network__Peer *own)
+static void add_machine(struct needs *needs, const Network__Peer *own, bool has_tasks)
 {
-    if (own->n_group_ids > 0)
-        add_groups(needs, own->group_ids, own->n_group_ids, false);
+    const struct machine_groups groups = machine_groups_of(needs->layout, own);
+
+    if (groups.count > 0 && (has_tasks || own->n_group_ids > 0))
+        add_groups(needs, groups.ids, groups.count, false);
     for (size_t i = 0; i < needs->layout->n_nodes; i++) {
         const Network__Node *node = needs->layout->nodes[i];
 
@@ -173,16 +182,19 @@ Network__Scope *map_needs(const Network__Map *map, const struct map_subjects *su
 {
     scope(map_scope_free) Network__Scope *visited = map_scope_new();
     struct needs needs = {map->layout, map_scope_new(), visited, has_vpcs(map->layout)};
+    bool has_machine_tasks = false;
 
     if (layout_is_open(map->layout))
         return needs.out;
     for (size_t i = 0; i < subjects->count; i++)
         if (subjects->attachments[i])
             add_task(&needs, subjects->attachments[i]);
-        else if (needs.has_vpcs)
-            map_scope_add(needs.out, map_key(VPC_ID));
+        else
+            has_machine_tasks = true;
+    if (has_machine_tasks && needs.has_vpcs)
+        map_scope_add(needs.out, map_key(VPC_ID));
     if (subjects->own)
-        add_machine(&needs, subjects->own);
+        add_machine(&needs, subjects->own, has_machine_tasks);
     return needs.out;
 }
 

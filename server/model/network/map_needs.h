@@ -9,13 +9,22 @@
 
 /* What a worker filters. All fields are borrowed. */
 struct map_subjects {
-    const Network__Attachment *const *attachments; /* Of its tasks; NULL for a bridge task. */
+    const Network__Attachment *const *attachments; /* Of its tasks; NULL unless awsvpc. */
     size_t count;
     const Network__Peer *own; /* For its machine's groups and its listeners. May be NULL. */
 };
 
 /* Stands for the attachment of an awsvpc task that was placed before level 2. */
 extern const Network__Attachment default_attachment;
+
+/* The groups that filter a worker's bridge and host tasks. Without any, nothing does. */
+struct machine_groups {
+    char *const *ids;
+    size_t count;
+};
+
+/* `own` may be NULL. The result borrows from the arguments. */
+struct machine_groups machine_groups_of(const Network__Layout *layout, const Network__Peer *own);
 
 /* Return the scope that the subjects need by the map's layout and peers. The caller frees it. */
 Network__Scope *map_needs(const Network__Map *map, const struct map_subjects *subjects);

@@ -40,6 +40,10 @@ const char *subnet_zone(const char *subnet);
 /* Ids of resources that users create with the EC2 API start with these digits. */
 #define VPC_USER_PREFIX "0ca16"
 
+/* While a group with this id exists, its rules also apply to the workers that have no groups. Only
+ * an upgrade creates it, to keep their ports open. */
+#define KEPT_PORTS_GROUP_ID "sg-" VPC_USER_PREFIX "ffffffff0000"
+
 /* Return whether an id of any kind, "subnet-..." or "sg-...", is that of a user-created
  * resource. */
 bool vpc_id_is_user_created(const char *id);

@@ -12,6 +12,7 @@
 #include "server/worker/balancer/node_internal.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_listeners.h"
+#include "server/worker/network/loopback.h"
 
 /* ---- sockets */
 
@@ -68,7 +69,7 @@ static void save_sockets(const struct node_guards *guards)
 struct screening {
     struct node *node;
     bool is_udp; /* Of the listeners that are being screened. */
-    bool waits, has_rules;
+    bool can_filter, waits, has_rules;
     struct buffer rules;
     size_t unguarded_count;
     char *problem; /* For the first address that was withheld. */
@@ -136,6 +137,22 @@ static void screen_extra_addresses(struct screening *screening, Balancer__Listen
     listener->n_floating_addresses = kept;
 }
 
+/* Without a filter, serve only what no other machine can reach, as in a lab. */
+static bool may_open_unfiltered(struct screening *screening, const Balancer__Listener *listener)
+{
+    if (loopback_contains(listener->address))
+        return true;
+    screening->unguarded_count++;
+    if (!screening->problem) {
+        screening->node->guards.listener_seq = listener->seq;
+        screening->problem =
+            mem_format("this node has no packet filter to enforce the security groups of %s, so "
+                       "port %u stays closed: `cais worker --check` shows why",
+                       listener->load_balancer, listener->port);
+    }
+    return false;
+}
+
 /* Return how many listeners remain. */
 static size_t screen(struct screening *screening, Balancer__Listener **listeners, size_t count)
 {
@@ -144,11 +161,13 @@ static size_t screen(struct screening *screening, Balancer__Listener **listeners
     for (size_t i = 0; i < count; i++) {
         Balancer__Listener *listener = listeners[i];
 
-        if (listener->is_guarded && !may_open(screening, listener, listener->address)) {
+        if (listener->is_guarded &&
+            !(screening->can_filter ? may_open(screening, listener, listener->address)
+                                    : may_open_unfiltered(screening, listener))) {
             message_free(&listener->base);
             continue;
         }
-        if (listener->is_guarded)
+        if (listener->is_guarded && screening->can_filter)
             screen_extra_addresses(screening, listener);
         listeners[kept++] = listener;
     }
@@ -171,11 +190,10 @@ static void set_withheld(struct node_guards *guards, char *problem)
 
 size_t node_withhold(struct node *node, Balancer__Configuration *next, bool waits)
 {
-    struct screening screening = {.node = node, .waits = waits};
+    struct screening screening = {
+        .node = node, .can_filter = filter_has_listeners(node->guards.worker_dir), .waits = waits};
     size_t listed_count = node->guards.sockets->n_listeners;
 
-    if (!filter_has_listeners(node->guards.worker_dir))
-        return 0;
     next->n_listeners = screen(&screening, next->listeners, next->n_listeners);
     screening.is_udp = true;
     next->n_udp_listeners = screen(&screening, next->udp_listeners, next->n_udp_listeners);

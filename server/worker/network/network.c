@@ -25,6 +25,7 @@
 #include "server/system/log.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/last_address.h"
+#include "server/worker/network/loopback.h"
 #include "server/worker/network/names/name_control.h"
 #include "server/worker/network/network_bridge.h"
 #include "server/worker/network/network_conntrack.h"
@@ -636,13 +637,21 @@ static int use_host_network(const struct network_request *request, Supervise__Ne
     return r < 0 ? err_up(r) : r == 0 ? 0 : NETWORK_REFUSED;
 }
 
+/* No other machine can reach a worker that has a loopback address, as in a lab. */
+static int await_filter(const struct network_request *request, char **out_problem)
+{
+    int r = loopback_contains(request->address) ? 0 : filter_require(request->dir, out_problem);
+
+    return r != 0 ? r
+                  : filter_await(request->dir, request->attachment, FILTER_WAIT_MS, out_problem);
+}
+
 int network_up(const struct network_request *request, Supervise__Network **out, char **out_problem)
 {
     Supervise__Network *network = network_new(request);
     bool is_host = request->mode == ECS__NETWORK_MODE__VALUE__host;
-    int r = request->mode == ECS__NETWORK_MODE__VALUE__none
-                ? 0
-                : filter_await(request->dir, request->attachment, FILTER_WAIT_MS, out_problem);
+    int r =
+        request->mode == ECS__NETWORK_MODE__VALUE__none ? 0 : await_filter(request, out_problem);
 
     if (r == 0 && is_host)
         r = use_host_network(request, network, out_problem);

@@ -170,10 +170,14 @@ static int commit(struct ec2_change *c)
         return err_up(r);
     stored = inventory_add_default_vpc(&before) ? &none : &before;
     old_layout = layout_of(&before);
-    check_quotas(&c->check, stored, c->inventory);
-    check_layout(&c->check, c->inventory, old_layout, layout);
-    check_default_subnets(&c->check, layout);
-    check_dry_run(&c->check, c->request);
+    if (!c->ignores_quotas) {
+        check_quotas(&c->check, stored, c->inventory);
+        check_layout(&c->check, c->inventory, old_layout, layout);
+    }
+    if (c->request) {
+        check_default_subnets(&c->check, layout);
+        check_dry_run(&c->check, c->request);
+    }
     if (c->check.problem)
         return APPLY_REFUSED;
     r = write_difference(c->a->txn, stored, c->inventory);
@@ -188,18 +192,34 @@ static int commit(struct ec2_change *c)
     return err_up(r);
 }
 
-static int run_change(struct ec2_change *c)
+int change_begin(struct ec2_change *c)
 {
     const State__Settings *settings;
+    int r = apply_settings(c->a, &settings);
+
+    return err_up(r < 0 ? r : inventory_read(c->inventory, c->a->txn, settings));
+}
+
+int change_end(struct ec2_change *c)
+{
+    int r = inventory_check(c->inventory);
+
+    if (r == 0)
+        r = commit(c);
+    if (c->check.problem)
+        c->a->result->problem = c->check.problem;
+    return out_up(r);
+}
+
+static int run_change(struct ec2_change *c)
+{
     int r;
 
     /* Validate again: the operations assume a well-formed request, and data from the Raft log must
      * never trigger an assertion. */
     if (validate_request(c->request, &c->check.problem) != 0)
         return APPLY_REFUSED;
-    r = apply_settings(c->a, &settings);
-    if (r == 0)
-        r = inventory_read(c->inventory, c->a->txn, settings);
+    r = change_begin(c);
     if (r == 0)
         r = inventory_add_zones(c->inventory, c->a->txn);
     if (r < 0)

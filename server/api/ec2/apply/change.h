@@ -100,7 +100,13 @@ struct ec2_change {
     /* So are the groups behind instances. */
     Fleet__Group **groups;
     size_t n_groups;
+    bool ignores_quotas; /* For migrations, which cannot be refused. */
 };
+
+/* Change the network as part of another command, without a request (apply.c). change_begin() reads
+ * c->inventory. change_end() writes the difference, or refuses the command. */
+int change_begin(struct ec2_change *c);
+int change_end(struct ec2_change *c);
 
 /* Perform a validated request. Return 0, APPLY_REFUSED with a problem in c->check, or -errno. */
 typedef int change_handler(struct ec2_change *c, const void *request);
@@ -162,6 +168,9 @@ Vpc__Resource *group_named(const struct inventory *inventory, const char *vpc_id
 /* Like change_find(), but without an id, look the group up by its name in a VPC. */
 Vpc__Resource *change_find_group(struct ec2_change *c, const char *id, const char *vpc_id,
                                  const char *name);
+/* Add a group without rules. Borrows the strings. */
+Vpc__Resource *group_add(struct inventory *inventory, char *id, const Vpc__Resource *vpc,
+                         const char *name, const char *description);
 /* Remove a group and its rules. */
 void group_remove(struct inventory *inventory, const Vpc__Resource *group);
 

@@ -27,6 +27,16 @@ Vpc__Resource *change_find_group(struct ec2_change *c, const char *id, const cha
     return group;
 }
 
+Vpc__Resource *group_add(struct inventory *inventory, char *id, const Vpc__Resource *vpc,
+                         const char *name, const char *description)
+{
+    Vpc__Resource *group = inventory_add(inventory, id, vpc->id);
+
+    group->name = UNCONST(name);
+    group->description = UNCONST(description);
+    return group;
+}
+
 void group_remove(struct inventory *inventory, const Vpc__Resource *group)
 {
     inventory_unpack_group(inventory, group->id);

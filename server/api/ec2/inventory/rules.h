@@ -37,3 +37,7 @@ void groups_update_openness(struct inventory *inventory);
  * for protocols that have ports or ICMP types; NULL means any. */
 Network__Rule *rule_new(struct inventory *inventory, const char *protocol, const int32_t *from_port,
                         const int32_t *to_port);
+
+/* The description of the rules with which an upgrade keeps traffic flowing. `cais doctor` reports
+ * them. */
+#define KEPT_RULE "Kept open by an upgrade"

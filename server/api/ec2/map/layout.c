@@ -289,6 +289,15 @@ static int add_domains(struct txn *txn, Network__Layout *layout)
 
 /* ---- the whole layout */
 
+static void add_machine_groups(const struct inventory *inventory, Network__Layout *layout)
+{
+    if (settings_are_before(inventory->settings, LEVEL_DEFAULT_GROUP))
+        return;
+    ADD(layout, machine_group_ids, mem_string(DEFAULT_GROUP_ID));
+    if (inventory_find(inventory, KEPT_PORTS_GROUP_ID))
+        ADD(layout, machine_group_ids, mem_string(KEPT_PORTS_GROUP_ID));
+}
+
 static int read_layout(struct txn *txn, bool is_for_packing, Network__Layout **out)
 {
     static const State__Settings none = STATE__SETTINGS__INIT;
@@ -303,6 +312,7 @@ static int read_layout(struct txn *txn, bool is_for_packing, Network__Layout **o
         return err_up(r);
     layout = (Network__Layout *)message_copy(&layout_of(&inventory)->base);
     layout->aws_speed = inventory.settings->aws_speed;
+    add_machine_groups(&inventory, layout);
     r = add_packed(&inventory, is_for_packing, layout);
     if (r == 0)
         r = map_encryption(txn, &layout->task_encryption);

@@ -4,6 +4,7 @@
 
 #include "proto/codec/message.h"
 #include "server/api/elbv2/apply.h"
+#include "server/api/elbv2/balancer/own_group.h"
 #include "server/api/elbv2/nodes.h"
 
 /* ---- settings */
@@ -103,8 +104,11 @@ static int choose_place(struct apply *a, uint32_t *out)
 /* Handle an existing load balancer with this name. Identical settings succeed, because the request
  * may be a retry after a lost response. */
 static int check_duplicate(struct apply *a, const State__LoadBalancer *existing,
-                           const Elbv2__CreateLoadBalancerRequest *spec)
+                           Elbv2__CreateLoadBalancerRequest *spec, bool needs_own_group)
 {
+    if (needs_own_group && existing->spec && balancer_has_own_group(existing))
+        set_strings(&spec->security_groups, &spec->n_security_groups,
+                    existing->spec->security_groups, existing->spec->n_security_groups);
     return existing->spec && message_equals(&existing->spec->base, &spec->base)
                ? 0
                : apply_refuse(a, COMMAND__ERROR_CODE__ERROR_DUPLICATE_LOAD_BALANCER,
@@ -125,9 +129,13 @@ int change_create_load_balancer(struct apply *a, const char *id,
 {
     scope(load_balancer_record_free) State__LoadBalancer *record = mem_new(State__LoadBalancer);
     scope(load_balancer_record_free) State__LoadBalancer *existing = NULL;
+    const State__Settings *settings = NULL;
+    bool needs_own_group;
     int r = check_new_id(a, id);
 
     state__load_balancer__init(record);
+    if (r == 0)
+        r = apply_settings(a, &settings);
     if (r == 0 && !has_name(request->name))
         r = apply_refuse(a, COMMAND__ERROR_CODE__ERROR_VALIDATION, "Name is missing.");
     if (r != 0)
@@ -136,9 +144,10 @@ int change_create_load_balancer(struct apply *a, const char *id,
     r = balancer_resolve_network(a, record);
     if (r != 0)
         return out_up(r);
+    needs_own_group = request->n_security_groups == 0 && balancer_needs_own_group(settings, record);
     r = table_load_balancer_by_name(a->txn, request->name, &existing);
     if (r <= 0)
-        return r < 0 ? err_up(r) : out_up(check_duplicate(a, existing, record->spec));
+        return out_up(r < 0 ? r : check_duplicate(a, existing, record->spec, needs_own_group));
     r = choose_place(a, &record->place);
     if (r != 0)
         return out_up(r);
@@ -147,7 +156,8 @@ int change_create_load_balancer(struct apply *a, const char *id,
     record->seq = new_balancing_seq(a);
     record->id = mem_string(id);
     record->created_ms = a->now_ms;
-    return err_up(table_put_load_balancer(a->txn, record));
+    r = needs_own_group ? balancer_join_own_group(a, record, false) : 0;
+    return out_up(r != 0 ? r : table_put_load_balancer(a->txn, record));
 }
 
 /* ---- DeleteLoadBalancer */
@@ -184,7 +194,9 @@ int change_delete_load_balancer(struct apply *a, const char *id,
                             "enabled",
                             request->load_balancer_arn);
     r = delete_listeners(a, record);
-    return r < 0 ? err_up(r) : err_up(table_del_load_balancer(a->txn, record));
+    if (r >= 0)
+        r = table_del_load_balancer(a->txn, record);
+    return err_up(r < 0 ? r : balancer_release_own_group(a, record));
 }
 
 /* ---- other operations */
@@ -265,7 +277,8 @@ int change_set_security_groups(struct apply *a, const char *id,
         return out_up(r);
     set_strings(&record->spec->security_groups, &record->spec->n_security_groups,
                 request->security_groups, request->n_security_groups);
-    return out_up(put_network(a, record));
+    r = put_network(a, record);
+    return out_up(r != 0 ? r : balancer_release_own_group(a, record));
 }
 
 int change_set_ip_address_type(struct apply *a, const char *id,

@@ -4,6 +4,7 @@
 #include "server/api/elbv2/tables.h"
 #include "server/api/hooks.h"
 #include "server/api/iam/tables.h"
+#include "server/api/operator/doctor/open_groups.h"
 #include "server/base/text.h"
 #include "server/model/balancing/ssl_policies.h"
 #include "server/policy/shared_issuers.h"
@@ -81,5 +82,7 @@ int inspect_exposure(const struct render *render, Operator__Inspection *inspecti
 
     if (r == 0)
         r = inspect_balancers(render, inspection);
+    if (r == 0)
+        r = inspect_open_groups(render, inspection);
     return err_up(r < 0 ? r : HOOKS_CALL(inspect_exposure, render, inspection));
 }

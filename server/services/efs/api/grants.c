@@ -1,5 +1,6 @@
 #include "server/services/efs/api/grants.h"
 
+#include <errno.h>
 #include <netinet/in.h>
 
 #include "server/api/ec2/inventory/records.h"
@@ -9,9 +10,13 @@
 #include "server/api/iam/service_role.h"
 #include "server/api/text.h"
 #include "server/base/text.h"
+#include "server/migrations/state/levels.h"
+#include "server/model/network/cidr.h"
+#include "server/model/network/worker_groups.h"
+#include "server/model/task/cluster_policies.h"
+#include "server/model/task/task_network.h"
 #include "server/services/efs/api/tables.h"
 
-enum { NFS_PORT = 2049 };
 enum grant_outcome { GRANT_REFUSED = 1 };
 
 /* A task's attempt to mount one volume. */
@@ -19,8 +24,8 @@ struct mount {
     struct txn *txn;
     const State__Settings *settings;
     const Network__Attachment *attachment; /* NULL unless the network mode is awsvpc. */
-    const char *zone;                      /* As for efs_grants_add(). */
-    const char *role;                      /* The task role as requested, or "". */
+    uint64_t worker_seq;
+    const char *role; /* The task role as requested, or "". */
     const Ecs__EFSVolumeConfiguration *volume;
     Fs__Grant *grant;
     uint64_t now_ms;
@@ -36,15 +41,26 @@ struct endpoint {
     const Vpc__Resource *subnet; /* NULL if it is unknown. */
     char *const *groups;
     size_t group_count;
+    const char *address; /* A machine's, or NULL. */
 };
+
+static bool block_has_address(const char *block, const char *address)
+{
+    struct cidr outer, inner;
+
+    return address && cidr_parse(block, &outer) && cidr_of_address(address, &inner) &&
+           cidr_covers(&outer, &inner);
+}
 
 /* As in the packet filter, a block matches a peer if it covers the peer's whole subnet. */
 static bool rule_allows(const Network__Rule *rule, const struct endpoint *peer)
 {
     if (rule->protocol != PROTOCOL_ALL &&
-        (rule->protocol != IPPROTO_TCP || rule->from_port > NFS_PORT || rule->to_port < NFS_PORT))
+        (rule->protocol != IPPROTO_TCP || rule->from_port > EFS_NFS_PORT ||
+         rule->to_port < EFS_NFS_PORT))
         return false;
     return text_in_array(rule->group_id, peer->groups, peer->group_count) ||
+           block_has_address(rule->cidr, peer->address) ||
            block_covers(rule->cidr, peer->subnet ? peer->subnet->cidr : "0.0.0.0/0");
 }
 
@@ -66,16 +82,16 @@ static int check_groups(const struct mount *mount, struct inventory *network,
 {
     const Network__Attachment *attachment = mount->attachment;
     const struct endpoint task = {inventory_find(network, attachment->subnet_id),
-                                  attachment->group_ids, attachment->n_group_ids};
+                                  attachment->group_ids, attachment->n_group_ids, NULL};
     const struct endpoint server = {inventory_find(network, target->subnet_id), target->group_ids,
-                                    target->n_group_ids};
+                                    target->n_group_ids, NULL};
 
     if (!groups_allow(network, &server, false, &task))
         return refuse(mount, "the security groups of %s do not admit this task on TCP port %d",
-                      target->id, NFS_PORT);
+                      target->id, EFS_NFS_PORT);
     if (!groups_allow(network, &task, true, &server))
         return refuse(mount, "the task's security groups do not let it reach %s on TCP port %d",
-                      target->id, NFS_PORT);
+                      target->id, EFS_NFS_PORT);
     return err_up(inventory_check(network));
 }
 
@@ -100,15 +116,57 @@ static int check_network(const struct mount *mount, struct scan *targets)
                   attachment->vpc_id);
 }
 
-static int check_zone(const struct mount *mount, struct scan *targets)
+/* A machine is in the VPC of its groups, and there in every subnet. */
+bool efs_target_admits(struct inventory *network, const Fs__MountTarget *target,
+                       const State__Worker *worker)
 {
-    const Fs__MountTarget *target;
+    const struct endpoint server = {.groups = target->group_ids,
+                                    .group_count = target->n_group_ids};
+    char *ids[LIMIT_SECURITY_GROUPS] = {UNCONST(DEFAULT_GROUP_ID)};
+    struct endpoint machine = {.groups = ids, .group_count = 1, .address = worker->address};
+    const Vpc__Resource *group;
+    struct worker_groups groups;
 
-    while (scan_next(targets, &target))
-        if (!mount->zone || same(target->zone, mount->zone))
-            return 0;
-    return mount->zone ? refuse(mount, "it has no mount target in %s", mount->zone)
-                       : refuse(mount, "it has no mount target");
+    worker_groups_of(worker, &groups);
+    for (size_t i = 0; i < groups.count; i++)
+        ids[i] = groups.ids[i];
+    machine.group_count = groups.count ?: 1;
+    group = inventory_find(network, ids[0]);
+    if (group && same(group->vpc_id, target->vpc_id))
+        machine.subnet =
+            inventory_find(network, target->subnet_id) ?: inventory_find(network, target->vpc_id);
+    return groups_allow(network, &server, false, &machine);
+}
+
+/* In a lab like AWS, only the mount target in the worker's zone counts. */
+static int check_machine(const struct mount *mount, struct scan *targets)
+{
+    const bool needs_zone = cluster_policies_of(mount->settings).starts_like_aws;
+    scope(inventory_fini) struct inventory network = {0};
+    scope(worker_record_free) State__Worker *worker = NULL;
+    const Fs__MountTarget *target;
+    bool has_target = false;
+    int r = table_worker(mount->txn, mount->worker_seq, &worker);
+
+    if (r == 0)
+        r = inventory_read(&network, mount->txn, mount->settings);
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    while (scan_next(targets, &target)) {
+        if (needs_zone && !same(target->zone, worker->zone))
+            continue;
+        if (settings_are_before(mount->settings, LEVEL_DEFAULT_GROUP) ||
+            efs_target_admits(&network, target, worker))
+            return err_up(inventory_check(&network));
+        has_target = true;
+    }
+    if (has_target)
+        return refuse(mount,
+                      "the security groups of its mount targets do not admit those of the worker "
+                      "%s on TCP port %d",
+                      worker->name, EFS_NFS_PORT);
+    return needs_zone ? refuse(mount, "it has no mount target in %s", worker->zone)
+                      : refuse(mount, "it has no mount target");
 }
 
 static int check_mount_target(const struct mount *mount)
@@ -116,7 +174,7 @@ static int check_mount_target(const struct mount *mount)
     scope(scan_fini) struct scan targets =
         scan_prefix(mount->txn, &mount_target_table,
                     efs_children(EFS_MOUNT_TARGET, mount->volume->file_system_id));
-    int r = mount->attachment ? check_network(mount, &targets) : check_zone(mount, &targets);
+    int r = mount->attachment ? check_network(mount, &targets) : check_machine(mount, &targets);
 
     return render_up(targets.error < 0 ? targets.error : r);
 }
@@ -267,13 +325,13 @@ static int decide(const struct mount *mount)
 }
 
 int efs_grants_add(struct txn *txn, const State__Settings *settings,
-                   const Ecs__RegisterTaskDefinitionRequest *definition, const char *zone,
+                   const Ecs__RegisterTaskDefinitionRequest *definition, uint64_t worker_seq,
                    uint64_t now_ms, Worker__Assignment *assignment)
 {
     struct mount mount = {.txn = txn,
                           .settings = settings,
                           .attachment = assignment->attachment,
-                          .zone = zone,
+                          .worker_seq = worker_seq,
                           .now_ms = now_ms};
     int r = 0;
 

@@ -294,7 +294,9 @@ static char *find_missing(const char *dir, const Network__Peer *worker,
     const char *id;
 
     if (!attachment)
-        return map && map_peer(map, worker->worker_id) ? NULL : mem_string("its own groups");
+        return map && (worker->n_group_ids == 0 || map_peer(map, worker->worker_id))
+                   ? NULL
+                   : mem_string("its own groups");
     if (!map)
         return mem_string("the task's subnet and groups");
     id = layout_find_missing(map->layout, attachment);
@@ -322,6 +324,20 @@ static int refuse_custom_ids(const Network__Attachment *attachment, char **out_p
     return FILTER_REFUSED;
 }
 
+int filter_require(const char *dir, char **out_problem)
+{
+    scope(map_free) Network__Map *map = NULL;
+
+    if (filter_is_on(dir))
+        return 0;
+    map = map_saved(dir);
+    if (map && (map->layout->n_machine_group_ids == 0 || layout_is_open(map->layout)))
+        return 0;
+    *out_problem = mem_string("this worker has no packet filter to enforce the task's security "
+                              "groups: `cais worker --check` shows why");
+    return FILTER_REFUSED;
+}
+
 int filter_await(const char *dir, const Network__Attachment *attachment, unsigned timeout_ms,
                  char **out_problem)
 {
@@ -331,11 +347,11 @@ int filter_await(const char *dir, const Network__Attachment *attachment, unsigne
 
     if (r < 0)
         return r == -ENOENT ? refuse_custom_ids(attachment, out_problem) : err_up(r);
-    while (attachment || worker->n_group_ids > 0) {
+    for (;;) {
         scope(text_free) char *missing = find_missing(dir, worker, attachment);
 
         if (!missing)
-            break;
+            return 0;
         if (clock_steady_ms() >= deadline_ms) {
             *out_problem = mem_format("the worker has not received %s from the managers, and does "
                                       "not start a task unfiltered",
@@ -344,5 +360,4 @@ int filter_await(const char *dir, const Network__Attachment *attachment, unsigne
         }
         usleep(POLL_US);
     }
-    return 0;
 }

@@ -55,6 +55,10 @@ void filter_remove(const char *dir);
 
 /* ---- for a task */
 
+/* Refuse if the cluster's security groups apply to every task, and the worker does not filter. On
+ * FILTER_REFUSED the caller frees *out_problem. */
+int filter_require(const char *dir, char **out_problem);
+
 /* Wait until the saved map has everything that a new task's rules need. `attachment` may be NULL.
  * On FILTER_REFUSED the caller frees *out_problem. */
 int filter_await(const char *dir, const Network__Attachment *attachment, unsigned timeout_ms,

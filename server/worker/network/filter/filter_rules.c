@@ -120,14 +120,14 @@ static void add_chain(struct draft *draft, const char *name, const char *hook, s
 
 static bool worker_has_groups(const struct draft *draft)
 {
-    return draft->input->own && draft->input->own->n_group_ids > 0;
+    return machine_groups_of(draft->layout, draft->input->own).count > 0;
 }
 
 static struct name worker_chain(struct draft *draft, enum direction direction)
 {
-    const Network__Peer *own = draft->input->own;
+    const struct machine_groups groups = machine_groups_of(draft->layout, draft->input->own);
 
-    return groups_chain(draft, own->group_ids, own->n_group_ids, direction);
+    return groups_chain(draft, groups.ids, groups.count, direction);
 }
 
 /* ---- tasks on the bridge */

@@ -62,6 +62,14 @@ struct port_ranges map_tasks_ports(const struct map_tasks *tasks)
     return ports;
 }
 
+static bool has_host_ports(const Ecs__RegisterTaskDefinitionRequest *definition)
+{
+    for (size_t i = 0; i < definition->n_container_definitions; i++)
+        if (definition->container_definitions[i]->n_port_mappings > 0)
+            return definition->network_mode == ECS__NETWORK_MODE__VALUE__host;
+    return false;
+}
+
 void map_tasks_add(struct map_tasks *tasks, const Worker__Assignment *assignment,
                    const Ecs__RegisterTaskDefinitionRequest *definition)
 {
@@ -71,7 +79,7 @@ void map_tasks_add(struct map_tasks *tasks, const Worker__Assignment *assignment
     if (!tasks)
         return;
     add_published(tasks, assignment->task_id, definition);
-    if (task_addresses(definition) == 0)
+    if (task_addresses(definition) == 0 && !has_host_ports(definition))
         return;
     tasks->ids = mem_grow(tasks->ids, tasks->count, sizeof(void *));
     tasks->attachments = mem_grow(tasks->attachments, tasks->count, sizeof(void *));

@@ -11,7 +11,7 @@
 /* Initialize to all zeroes. */
 struct map_tasks {
     char **ids;
-    Network__Attachment **attachments; /* NULL for a bridge task. */
+    Network__Attachment **attachments; /* NULL for a bridge or host task. */
     size_t count;
     bool uses_connect;           /* A task has been a client of Service Connect. */
     bool has_added, has_removed; /* The reader clears these. */

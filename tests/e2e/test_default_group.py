@@ -1,0 +1,175 @@
+"""On real machines, the default security group keeps strangers from listeners and published ports, and an upgrade closes none."""
+import json
+import shutil
+
+import botocore
+import pytest
+
+import advice
+import container_images
+import harness
+import machines
+from harness import wait_until
+
+pytestmark = pytest.mark.skipif(machines.missing() is not None, reason=str(machines.missing()))
+
+DEFAULT, COPIED = "sg-0ca15000000000000", "sg-0123456789abcdef0"
+SERVE = "mkdir /tmp/www; echo ok >/tmp/www/index.html; exec httpd -f -p 80 -h /tmp/www"
+RESPOND = [{"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "200", "MessageBody": "ok"}}]
+OLD_NFT = '#!/bin/sh\n[ "$1" != --check ] || {{ echo "Error: no family bridge" >&2; exit 1; }}\nexec {} "$@"\n'
+
+
+class Cluster:
+    """The machine `a` has the manager and the node, and `b` a second worker. `office` is a stranger on their segment."""
+
+    def __init__(self, site, *manager_flags):
+        self.site = site
+        self.a, self.b, self.office = (site.machine(name) for name in ("a", "b", "office"))
+        self.image = container_images.make_image(site.path / "busybox")
+        site.managers(self.a, more=manager_flags)
+        self.a.worker("--balancer", self.a.address)
+        site.workers(self.b)
+        site.instance("a")
+        self.ecs, self.ec2, self.elb = (site.client(service) for service in ("ecs", "ec2", "elbv2"))
+
+    def listen(self, name, port, **settings):
+        (balancer,) = self.elb.create_load_balancer(Name=name, **settings)["LoadBalancers"]
+        self.elb.create_listener(LoadBalancerArn=balancer["LoadBalancerArn"], Protocol="HTTP", Port=port, DefaultActions=RESPOND)
+        return balancer
+
+    def register(self, port):
+        self.ecs.register_task_definition(family=f"port{port}", containerDefinitions=[
+            {"name": "web", "image": self.image, "memory": 64, "command": ["sh", "-c", SERVE],
+             "portMappings": [{"containerPort": 80, "hostPort": port}]}])
+        return f"port{port}"
+
+    def publish(self, port):
+        """Start a bridge task on b, and return its host port."""
+        (task,) = self.site.start_tasks("b", taskDefinition=self.register(port))
+        return task["containers"][0]["networkBindings"][0]["hostPort"]
+
+    def reaches(self, client, server, port):
+        return self.site.fetch(client, server.address, port, timeout=0.4) == "ok"
+
+    def wait_reached(self, client, server, port):
+        wait_until(f"{client.name} reaches port {port} of {server.name}", lambda: self.reaches(client, server, port))
+
+    def group_names(self):
+        return {group["GroupId"]: group["GroupName"] for group in self.ec2.describe_security_groups()["SecurityGroups"]}
+
+    def terminal(self):
+        return advice.Terminal(self.site.path / "m1", f"http://{self.a.address}:{machines.API_PORT}")
+
+    def findings(self, check):
+        return [each for each in json.loads(self.site.run_cais("doctor", "--json", check=False))["findings"] if each["check"] == check]
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with machines.Machines(tmp_path_factory.mktemp("site")) as site:
+        yield Cluster(site)
+
+
+def test_an_internal_load_balancer_and_a_host_port_admit_strangers_only_by_a_rule(cluster):
+    cluster.listen("inner", 8081, Scheme="internal")
+    cluster.publish(8082)
+    for member, server, port in ((cluster.b, cluster.a, 8081), (cluster.a, cluster.b, 8082)):
+        cluster.wait_reached(member, server, port)
+        assert not cluster.reaches(cluster.office, server, port)
+        cluster.ec2.authorize_security_group_ingress(GroupId=DEFAULT, IpProtocol="tcp", FromPort=port, ToPort=port,
+                                                     CidrIp=f"{cluster.office.address}/32")
+        cluster.wait_reached(cluster.office, server, port)
+
+
+def test_an_internet_facing_load_balancer_without_groups_gets_one_that_can_be_closed(cluster):
+    balancer = cluster.listen("front", 8083)
+    (own,) = set(balancer["SecurityGroups"]) - {DEFAULT}
+    assert cluster.group_names()[own].startswith("elb:app/front/")
+    assert cluster.elb.create_load_balancer(Name="front")["LoadBalancers"][0]["SecurityGroups"] == balancer["SecurityGroups"]
+    cluster.wait_reached(cluster.office, cluster.a, 8083)
+    cluster.ec2.revoke_security_group_ingress(GroupId=own, IpProtocol="-1", CidrIp="0.0.0.0/0")
+    wait_until("it is closed", lambda: not cluster.reaches(cluster.office, cluster.a, 8083))
+    cluster.wait_reached(cluster.b, cluster.a, 8083)
+    cluster.ec2.authorize_security_group_ingress(GroupId=own, IpProtocol="-1", CidrIp="0.0.0.0/0")
+    cluster.wait_reached(cluster.office, cluster.a, 8083)
+    cluster.elb.delete_load_balancer(LoadBalancerArn=balancer["LoadBalancerArn"])
+    assert own not in cluster.group_names()
+
+
+def test_a_group_that_was_copied_from_aws_is_refused(cluster):
+    network = {"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"], "securityGroups": [DEFAULT, COPIED]}}
+    with pytest.raises(cluster.elb.exceptions.InvalidSecurityGroupException, match=COPIED):
+        cluster.elb.create_load_balancer(Name="copied", SecurityGroups=[COPIED])
+    with pytest.raises(botocore.exceptions.ClientError, match=f"'{COPIED}' does not exist") as refused:
+        cluster.ecs.run_task(taskDefinition="any", networkConfiguration=network)
+    terminal = cluster.terminal()
+    terminal.show(str(refused.value))
+    assert DEFAULT in terminal.follow("not exist. `aws ec2 describe-security-groups`")
+
+
+def test_the_tasks_of_cais_run_answer_strangers_only_through_their_load_balancer(cluster):
+    before = cluster.group_names()
+    cluster.a.run(harness.CAIS, "run", "--name", "web", "--dir", cluster.site.path / "m1", "--port", "8084:80", "--count", "2", cluster.image,
+                  "--", "sh", "-c", SERVE)
+    cluster.wait_reached(cluster.office, cluster.a, 8084)
+    for task in cluster.site.running(2, serviceName="web"):
+        port, host = task["containers"][0]["networkBindings"][0]["hostPort"], cluster.site.find(task)[0]
+        assert cluster.reaches(cluster.a, host, port) and not cluster.reaches(cluster.office, host, port)
+    cluster.elb.delete_load_balancer(LoadBalancerArn=cluster.elb.describe_load_balancers(Names=["web"])["LoadBalancers"][0]["LoadBalancerArn"])
+    assert cluster.group_names() == before
+
+
+@pytest.mark.slow
+def test_a_machine_that_cannot_filter_serves_only_what_is_open_to_all(cluster):
+    site, old = cluster.site, cluster.site.machine("old")
+    shutil.copy("/usr/sbin/nft", site.path / "nft")
+    (site.path / "old-nft").touch(0o755)
+    (site.path / "old-nft").write_text(OLD_NFT.format(site.path / "nft"))
+    old.run("mount", "--bind", site.path / "old-nft", "/usr/sbin/nft")
+    cluster.listen("closed", 8085, Scheme="internal")
+    cluster.listen("open", 8086)
+    old.worker("--balancer", old.address)
+    cluster.wait_reached(cluster.office, old, 8086)
+    assert old.run("ss", "-Hltn", "sport", "8085").stdout == ""
+
+    (task,) = cluster.ecs.start_task(containerInstances=[site.instance("old")], taskDefinition=cluster.register(8087))["tasks"]
+    reason = wait_until("it is refused", lambda: cluster.ecs.describe_tasks(tasks=[task["taskArn"]])["tasks"][0].get("stoppedReason"))
+    assert "no packet filter" in reason
+    terminal = advice.Terminal(machine=old, PATH=f"{harness.CAIS.parent}:{advice.SYSTEM_PATH}")
+    terminal.read(lambda: site.run_cais("doctor", check=False))
+    assert "no family bridge" in terminal.follow("stays closed: `cais worker --check`", succeeds=None)
+
+
+@pytest.mark.slow
+def test_an_upgrade_keeps_what_is_served_by_rules_that_the_doctor_reports(tmp_path):
+    with machines.Machines(tmp_path) as site:
+        cluster = Cluster(site, "--max-level", "4")
+        cluster.listen("front", 8080)
+        cluster.listen("inner", 8081, Scheme="internal")
+        kept = [(cluster.a, 8081), (cluster.b, cluster.publish(8082)), (cluster.b, cluster.publish(0))]
+        for server, port in ((cluster.a, 8080), *kept):
+            cluster.wait_reached(cluster.office, server, port)
+        assert {"load balancer front", "load balancer inner", "host port 8082/tcp", "host port range 61000-65535/tcp"} <= {
+            finding["subject"] for finding in cluster.findings("upgrade")}
+        chosen, terminal = cluster.listen("chosen", 8090)["LoadBalancerArn"], cluster.terminal()
+        group = cluster.ec2.create_security_group(GroupName="own", Description="own")["GroupId"]
+        terminal.show(site.run_cais("doctor", check=False))
+        terminal.follow("now, with `aws elbv2 set-security-groups`", f"--load-balancer-arn {chosen} --security-groups {group}")
+        assert "load balancer chosen" not in [finding["subject"] for finding in cluster.findings("upgrade")]
+
+        (manager,) = site.manager_daemons
+        manager.stop()
+        manager.words = [word for word in manager.words[:-2] if word != "--bootstrap"]
+        manager.start()
+        wait_until("the level rises", lambda: site.status(manager).get("level") == 5)
+        later = cluster.publish(8083)
+        cluster.wait_reached(cluster.a, cluster.b, later)
+        wait_until("a new port is closed", lambda: not cluster.reaches(cluster.office, cluster.b, later))
+        assert all(cluster.reaches(cluster.office, server, port) for server, port in kept)
+
+        assert [finding["severity"] for finding in cluster.findings("exposure")] == ["problem"] * 2
+        terminal.show(site.run_cais("doctor", check=False))
+        terminal.follow("Then run `aws ec2 delete-security-group")
+        terminal.follow("Then run `aws ec2 revoke-security-group-ingress")
+        wait_until("they are closed", lambda: not any(cluster.reaches(cluster.office, server, port) for server, port in kept))
+        assert cluster.reaches(cluster.office, cluster.a, 8080) and not cluster.findings("exposure")
