@@ -13,7 +13,8 @@ scrape_configs:
     static_configs:
       # Every manager by its own address, never through a load balancer.
       - targets: ["10.0.0.1:4510", "10.0.0.2:4510", "10.0.0.3:4510"]
-    # For HTTPS, with a copy of identity/ca.pem from a manager's directory:
-    # scheme: https
-    # tls_config:
-    #   ca_file: /etc/prometheus/cais-ca.pem
+    # On a manager's own machine, or with the setting metrics-clients, these three are optional.
+    # The key is from `cais keys create prometheus --read-only`.
+    scheme: https
+    tls_config: {ca_file: cais-ca.pem}
+    basic_auth: {username: CAIS_KEY_ID, password_file: cais.secret}

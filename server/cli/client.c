@@ -208,9 +208,10 @@ static int call_local(const char *dir, const char *request, unsigned timeout_ms,
 }
 
 /* The caller frees the result of each. */
-static char *format_get(const char *host, const char *path)
+static char *format_get(const char *host, const char *path, const char *headers)
 {
-    return mem_format("GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n", path, host);
+    return mem_format("GET %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n%s\r\n", path, host,
+                      headers);
 }
 
 static char *format_post(const char *host, const char *target, const char *headers,
@@ -225,7 +226,7 @@ static char *format_post(const char *host, const char *target, const char *heade
 }
 
 int client_get_trusting(const char *endpoint, const struct channel_trust *trust, const char *path,
-                        unsigned timeout_ms, struct client_response *out)
+                        const char *headers, unsigned timeout_ms, struct client_response *out)
 {
     scope(text_free) char *request = NULL;
     struct client_url url;
@@ -233,20 +234,21 @@ int client_get_trusting(const char *endpoint, const struct channel_trust *trust,
 
     if (r < 0)
         return err_up(r);
-    request = format_get(url.host_header, path);
+    request = format_get(url.host_header, path, headers);
     return err_up(call_url(&url, trust, request, timeout_ms, out));
 }
 
 int client_get(const char *endpoint, const char *path, unsigned timeout_ms,
                struct client_response *out)
 {
-    return err_up(client_get_trusting(endpoint, &(struct channel_trust){0}, path, timeout_ms, out));
+    return err_up(
+        client_get_trusting(endpoint, &(struct channel_trust){0}, path, "", timeout_ms, out));
 }
 
 int client_get_local(const char *dir, const char *path, unsigned timeout_ms,
                      struct client_response *out)
 {
-    scope(text_free) char *request = format_get("localhost", path);
+    scope(text_free) char *request = format_get("localhost", path, "");
 
     return err_up(call_local(dir, request, timeout_ms, out));
 }
@@ -280,7 +282,7 @@ int client_ecs(const char *endpoint, const char *action, bool stale, const json_
 int client_fetch(const char *host, const char *path, unsigned timeout_ms,
                  struct response_parser *parser)
 {
-    scope(text_free) char *request = format_get(host, path);
+    scope(text_free) char *request = format_get(host, path, "");
     scope(channel_close) struct channel channel = CHANNEL_CLOSED;
     int64_t deadline_ms = channel_deadline(timeout_ms);
     int r = channel_dial(host, deadline_ms, &channel);

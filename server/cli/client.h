@@ -48,11 +48,11 @@ int client_exchange(struct channel *channel, struct bytes request, unsigned time
 int client_begin(struct channel *channel, struct bytes request, int status, unsigned timeout_ms,
                  struct buffer *out_first, struct client_response *out);
 
-/* GET a path from an endpoint. Fails like the functions above. */
+/* GET a path from an endpoint. Each of `headers` ends in CRLF. Fails like the functions above. */
 int client_get(const char *endpoint, const char *path, unsigned timeout_ms,
                struct client_response *out);
 int client_get_trusting(const char *endpoint, const struct channel_trust *trust, const char *path,
-                        unsigned timeout_ms, struct client_response *out);
+                        const char *headers, unsigned timeout_ms, struct client_response *out);
 
 /* Like client_get(), through the socket of the manager in `dir`. */
 int client_get_local(const char *dir, const char *path, unsigned timeout_ms,

@@ -37,6 +37,7 @@
 #include "server/manager/manager_internal.h"
 #include "server/manager/manager_options.h"
 #include "server/manager/manager_store.h"
+#include "server/manager/outsiders.h"
 #include "server/manager/restart.h"
 #include "server/manager/retire.h"
 #include "server/manager/settings/sync.h"
@@ -358,6 +359,7 @@ int manager_main(int argc, char **argv)
     request_errors_free(manager->request_errors);
     address_reports_free(manager->address_reports);
     unreachable_free(manager->unreachable);
+    outsiders_free(manager->outsiders);
     live_managers_free(manager->transport.live);
     core_free(manager->core);
     fatal_note_close(manager->fatal_note);

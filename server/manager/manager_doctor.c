@@ -22,6 +22,7 @@
 #include "server/manager/features/logs/log_service.h"
 #include "server/manager/http/https.h"
 #include "server/manager/manager_internal.h"
+#include "server/manager/outsiders.h"
 #include "server/manager/settings/sync.h"
 #include "server/net/address.h"
 #include "server/system/clock.h"
@@ -102,9 +103,6 @@ static void inspect_access(const struct manager *manager, Operator__Inspection *
 {
     static const struct finding_kind lab = {
         SEVERITY_RISK, "access", "Set up a real cluster (docs/guides/first-cluster.md)."};
-    static const struct finding_kind plain = {
-        SEVERITY_RISK, "https",
-        "Move its clients to HTTPS, and then run `cais settings set https-only=on`."};
     const struct manager_options *options = settings_sync_options(manager->settings);
 
     if (options->lab_panel)
@@ -112,8 +110,27 @@ static void inspect_access(const struct manager *manager, Operator__Inspection *
     else if (options->any_key)
         inspect_report_flag(inspection, "manager", "access", "any-key",
                             "it accepts any access key");
-    if (!options->https_only && !serves_only_loopback(manager))
+}
+
+static void inspect_plain_http(const struct manager *manager, Operator__Inspection *inspection)
+{
+    static const char fix[] =
+        "Move its clients to HTTPS, and then run `cais settings set https-only=on`.";
+    static const struct finding_kind chosen = {SEVERITY_PROBLEM, "https", fix};
+    static const struct finding_kind plain = {SEVERITY_RISK, "https", fix};
+    static const struct finding_kind listed = {
+        SEVERITY_RISK, "https", "Move them to HTTPS, and remove them from that setting."};
+    const struct manager_options *options = settings_sync_options(manager->settings);
+
+    if (!options->https_only && !options->any_key && !options->awaits_level)
+        inspection_add(inspection, &chosen, NULL,
+                       "it accepts API calls over plain HTTP, because https-only is off");
+    else if (!options->https_only)
         inspection_add_production(inspection, &plain, NULL, "it accepts API calls over plain HTTP");
+    else if (options->http_clients)
+        inspection_add_production(inspection, &listed, NULL,
+                                  "it accepts API calls over plain HTTP from the http-clients %s",
+                                  options->http_clients);
 }
 
 /* A short-lived certificate is reported only in the last quarter of its life. */
@@ -226,6 +243,10 @@ static int inspect_own_machine(const struct manager *manager, struct buffer *out
     inspect_production(inspection, "manager", manager->disk_key != NULL,
                        manager->options.fault_injection);
     inspect_access(manager, inspection);
+    if (!serves_only_loopback(manager)) {
+        inspect_plain_http(manager, inspection);
+        outsiders_inspect(manager->outsiders, inspection);
+    }
     inspect_api_certificate(&manager->options, inspection);
     inspect_audit_trail(manager, inspection);
     inspect_scraping(manager, inspection);

@@ -59,6 +59,7 @@ struct manager {
     struct address_reports *address_reports;
     struct request_errors *request_errors;
     struct unreachable *unreachable;
+    struct outsiders *outsiders;
     struct missed *missed; /* NULL if this manager stores no metrics. */
     struct remote_write_counts remote_write_counts;
     _Atomic uint64_t scraped_ms;   /* As in api_config; 0 before the first scrape. */

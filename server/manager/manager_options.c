@@ -11,6 +11,7 @@
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/consensus/core/core.h"
+#include "server/manager/outsiders.h"
 #include "server/model/arn/arn.h"
 #include "server/model/efs/efs_volume.h"
 #include "server/model/task/aws_times.h"
@@ -98,8 +99,21 @@ const struct flag manager_flags[] = {
     {"lab-outside-dns", NULL,
      "in a lab, treat a certificate's name as validated if it is in no hosted zone",
      FIELD(acme.trusts_outside_dns)},
-    {"https-only", NULL, "accept API requests only over HTTPS, except those to a loopback address",
-     FIELD(https_only)},
+    {"https-only", "off",
+     "accept API requests only over HTTPS, except those to a loopback address; --any-key makes "
+     "the default off [on]",
+     FIELD(https_only), .is_value_optional = true},
+    {"http-clients", "NETWORK,...",
+     "addresses and networks that may call the API over plain HTTP, such as a proxy that "
+     "terminates TLS [none]",
+     FIELD(http_clients)},
+    {"metrics-clients", "NETWORK,...",
+     "addresses and networks that may read /metrics and all of /cais/status without a key [none]",
+     FIELD(metrics_clients)},
+    {"dns-clients", "NETWORK,...",
+     "addresses and networks outside the cluster that may resolve private names, such as a "
+     "forwarding DNS server [none]",
+     FIELD(dns_clients)},
     {"api-names", "NAME,...",
      "host names and addresses for the API's certificate in addition to --advertise and localhost, "
      "such as those of a load balancer",
@@ -143,7 +157,7 @@ const struct flag manager_flags[] = {
      FIELD(notify)},
     {"notify-url", "URL",
      "URL at which receivers reach the API, for the links in notifications "
-     "[http://ADVERTISE:API-PORT]",
+     "[https://ADVERTISE:API-PORT]",
      FIELD(notify_url)},
     {"smtp", "URL",
      "the server for topics' email, such as smtp://10.0.0.7:25 or smtps://mail.example [no email "
@@ -400,6 +414,20 @@ static char *check_https(const struct manager_options *options)
     return NULL;
 }
 
+static char *check_clients(const struct manager_options *options)
+{
+    const char *const lists[][2] = {{"http-clients", options->http_clients},
+                                    {"metrics-clients", options->metrics_clients},
+                                    {"dns-clients", options->dns_clients}};
+
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        if (!outsider_list_is_valid(lists[i][1]))
+            return mem_format("--%s: \"%s\" is not a comma-separated list of addresses and "
+                              "networks, such as 10.0.0.53,10.1.0.0/16",
+                              lists[i][0], lists[i][1]);
+    return NULL;
+}
+
 static char *check_registry(const struct manager_options *options)
 {
     const char *name = options->registry_name;
@@ -475,8 +503,8 @@ static char *check_task_encryption(const struct manager_options *options)
 char *manager_options_check_settings(const struct manager_options *options)
 {
     static char *(*const checks[])(const struct manager_options *) = {
-        check_registry, check_s3,  check_prometheus,     check_https,
-        check_acme,     check_rds, check_task_encryption};
+        check_registry, check_s3,   check_prometheus, check_https,
+        check_clients,  check_acme, check_rds, check_task_encryption};
     char *error = backup_options_plan(&options->backup, NULL);
 
     for (size_t i = 0; i < sizeof checks / sizeof *checks && !error; i++)
@@ -522,9 +550,13 @@ static bool set_cluster_setting(struct argp_state *state, const struct flag *fla
                                 const char *value)
 {
     const struct setting *setting = setting_named(flag->name);
+    bool is_on = true;
 
+    /* Managers compare their flags as strings. */
+    if (flag->type == FLAG_BOOL && (!value || settings_parse_switch(value, &is_on)))
+        value = is_on ? "on" : "off";
     if (setting)
-        settings_refuse(state, manager_options_set(state->input, setting, value ? value : "on"));
+        settings_refuse(state, manager_options_set(state->input, setting, value));
     return setting != NULL;
 }
 

@@ -49,6 +49,11 @@ struct manager_options {
     const char *lab_panel; /* A URL; NULL if the manager is not part of a lab. */
     const char *lab_moto;  /* A URL, or NULL (http/proxy/moto_gateway.h). */
     bool https_only;       /* Requests from this machine are exempt. */
+    /* Networks, as in outsiders.h; or NULL. */
+    const char *http_clients, *metrics_clients, *dns_clients;
+    /* The cluster lacks LEVEL_CLOSED_TO_OUTSIDERS. Like any_key, that makes https-only default to
+     * off, and admits everyone to /metrics and DNS. */
+    bool awaits_level;
     const char *api_names; /* Additional names for the API's certificate. */
     /* PEM files of a certificate and key to use instead of the generated one. */
     const char *certificate;

@@ -15,6 +15,7 @@
 #include "server/manager/listeners.h"
 #include "server/manager/manager_internal.h"
 #include "server/manager/manager_options.h"
+#include "server/manager/outsiders.h"
 #include "server/manager/settings/sync.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
@@ -79,6 +80,9 @@ static struct api_config api_config(const struct manager *manager)
         .audit = manager->audit,
         .metrics = manager->metrics,
         .inquiries = manager->inquiries,
+        .outsiders = manager->outsiders,
+        .managers = manager->transport.live,
+        .has_own_certificate = manager->options.certificate != NULL,
         .request_errors = manager->request_errors,
         .logs = manager->logs,
         .name = manager->startup.self.member.name,
@@ -213,7 +217,9 @@ static int open_dns(struct manager *manager)
     address_set_port(&at,
                      port ? (uint16_t)port : (uint16_t)(address_port(&at) + MANAGER_DNS_OFFSET));
     r = dns_server_open(&(struct dns_server_config){manager->store.env, &at, &manager->pause_gate,
-                                                    manager->transport.live, manager->unreachable},
+                                                    manager->transport.live, manager->unreachable,
+                                                    manager->outsiders,
+                                                    manager->options.lab_panel != NULL},
                         &manager->dns);
     if (r < 0 && port != 0)
         return manager_failed(manager, "listen for DNS", address_format(&at, text), r);
@@ -248,6 +254,7 @@ int manager_open_servers(struct manager *manager)
     manager->disk_key = env_keys(manager->store.env) ? manager->encryption.key : NULL;
     manager->runner =
         runner_new(CORE_HANDLE(manager->core), manager->store.env, manager->inquiries);
+    manager->outsiders = outsiders_new(manager->settings);
     r = start_components(manager);
     if (r != 0)
         return r;

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include <netinet/in.h>
 #include <stdbool.h>
 
 #define OWNER_REFUSAL "A lab serves only the user who started it, and root, on its own machine."
@@ -18,3 +19,8 @@ bool owner_is_user(unsigned uid);
 
 /* Return 0 if the kernel reports the users of sockets, or else -errno. */
 int owner_check_support(void);
+
+/* Like owner_is_peer(), for a UDP datagram: check the socket that would receive the reply. That
+ * needs another kernel module (udp_diag), which the second function checks for. */
+bool owner_is_sender(const struct sockaddr_in *sender, const struct sockaddr_in *receiver);
+bool owner_knows_senders(void);

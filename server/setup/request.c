@@ -48,7 +48,7 @@ static char *value_of(const struct flag *flag, const char *text)
 {
     scope(text_free) char *cwd = getcwd(NULL, 0);
 
-    if (!flag->value)
+    if (!text)
         return mem_string("true");
     if (cwd && *text != '/' && (!strcmp(flag->value, "FILE") || !strcmp(flag->value, "DIR")))
         return mem_format("%s/%s", cwd, text);
@@ -193,8 +193,10 @@ static void add_flags(struct flag **all, size_t *count, const struct flag *flags
         if (*all && flags_find(*all, at->name))
             continue;
         *all = mem_resize(*all, *count + 2, sizeof **all);
-        (*all)[(*count)++] =
-            of_node ? (struct flag){at->name, at->value, at->help, .is_hidden = true} : *at;
+        (*all)[(*count)++] = of_node
+                                 ? (struct flag){at->name, at->value, at->help, .is_hidden = true,
+                                                 .is_value_optional = at->is_value_optional}
+                                 : *at;
         (*all)[*count] = (struct flag){0};
     }
 }

@@ -139,10 +139,10 @@ def test_a_read_only_key_sees_no_values_in_which_people_pass_secrets(cluster):
         assert value in str(read(cluster.client("m1", keys=operator, service=service)))
 
 
-def test_the_printed_lines_are_what_the_aws_cli_needs(cluster):
+def test_the_printed_lines_are_what_the_aws_cli_needs(cluster, tmp_path):
     exports = cluster.run_cais("m1", "keys", "create", "shell")
-    command = f"{exports}exec {harness.AWS} --endpoint-url http://{cluster.api('m1')} ecs list-clusters"
+    command = f"{exports}exec {harness.AWS} --endpoint-url $AWS_ENDPOINT_URL ecs list-clusters"
     done = subprocess.run(["sh", "-c", command], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=harness.HANG_S,
-                          env={"PATH": os.environ["PATH"], "AWS_DEFAULT_REGION": harness.REGION, "AWS_PAGER": "",
+                          env={"PATH": os.environ["PATH"], "HOME": str(tmp_path), "AWS_PAGER": "",
                                "AWS_CONFIG_FILE": "/dev/null", "AWS_SHARED_CREDENTIALS_FILE": "/dev/null"})
     assert done.returncode == 0 and "clusterArns" in done.stdout, done.stderr

@@ -31,6 +31,7 @@ def firing(cluster, tmp_path):
     at = f"127.0.0.1:{cluster.port + 9}"
     sample = (harness.ROOT / "deploy" / "prometheus" / "prometheus.yml").read_text()
     sample = re.sub(r"targets: .*", f"targets: {[cluster.api(name) for name in ('m1', 'm2', 'm3')]}", sample)
+    sample = re.sub(r"(?m)^ +(scheme|tls_config|basic_auth): .*\n", "", sample)  # This is the managers' own machine.
     (tmp_path / "prometheus.yml").write_text(sample.replace("15s", "1s").replace("/usr/share/cais/prometheus", str(tmp_path)))
     (tmp_path / "cais.rules.yml").write_text(re.sub(r"(?m)^ +for: .*\n", "", RULES))
 

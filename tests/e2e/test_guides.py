@@ -71,7 +71,9 @@ def go_into_production(site, terminals):
     c.follow("Run `cais setup %s --disk-key FILE` on", naming="worker", FILE="/mnt/key/disk.key")
 
     for machine in site.machines.values():  # As Prometheus does.
-        machines.run("curl", "--fail", f"http://{machine.address}:{machines.API_PORT}/metrics")
+        done = terminals[""].run(f'curl --fail --cacert "$AWS_CA_BUNDLE" -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" '
+                                 f"https://{machine.address}:{machines.API_PORT}/metrics")
+        assert done.returncode == 0, done.stderr
     await_checklist(a, 0, data="empty", encryption="optional")
     assert sorted(re.findall(r"\[encryption\] (.*):", a.run("cais doctor --production").stdout)) == ["manager b", "manager c", "worker b"]
 
@@ -82,14 +84,12 @@ def test_a_service_behind_https_goes_into_production_and_survives_the_loss_of_a_
         own = guide.Terminal(tmp_path / "own")
         terminals = {"": own, **{name: guide.Terminal(tmp_path / name, machine.entry()) for name, machine in site.machines.items()}}
         a = site.machines["a"]
-        (own.home / "bin/scp").write_text(f'#!/bin/sh\nexec cp "{a.file("/")}${{1#root@{a.address}:}}" "$2"\n')
-        (own.home / "bin/scp").chmod(0o755)
 
         def serves_https(machine):
             return "Welcome" in own.run(f"curl --cacert cert.pem --resolve shop.example.org:443:{machine.address} https://shop.example.org").stdout
 
         guide.Reader("first-cluster.md", terminals).follow(until="4. Run a service")
-        await_checklist(terminals["a"], 3, services="empty", address="failed", backups="failed", data="empty", https="failed",
+        await_checklist(terminals["a"], 3, services="empty", address="failed", backups="failed", data="empty",
                         monitoring="failed", encryption="optional")
         reader = guide.Reader("https-service.md", terminals, polled=("shop", "cais top", "aws ecs describe"))
         reader.follow(until="Lose a machine")

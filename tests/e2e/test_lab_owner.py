@@ -3,6 +3,7 @@ import contextlib
 import http.client
 import os
 import re
+import socket
 import ssl
 import subprocess
 
@@ -52,6 +53,29 @@ def test_another_user_cannot_use_the_api_or_the_console(lab):
                 assert status(lab, user, address, path) == expected
         assert status(lab, user, ("127.0.0.1", lab.port + 1), "/kinds", "POST", "{}") == expected
     assert harness.absent_clusters(lab.client(), ["of-0", f"of-{NOBODY}"]) == {f"of-{NOBODY}"}
+
+
+def test_another_user_gets_no_dns_names(lab):
+    query = b"\0\1\0\0\0\1" + bytes(6) + b"\10managers\3elb\10internal\0\0\1\0\1"
+    address = ("127.1.1.1", lab.port + 3)
+
+    def response_code(user, is_connected):
+        with socket.socket(type=socket.SOCK_DGRAM) as client:
+            os.fchown(client.fileno(), user, user)
+            client.settimeout(harness.HANG_S)
+            if is_connected:
+                client.connect(address)
+            client.sendto(query, address)
+            return client.recv(512)[3] & 15
+
+    with harness.connect_as(NOBODY, address) as connection:
+        assert connection.recv(1) == b""
+    assert response_code(0, True) == response_code(0, False) == 0
+    with socket.socket(type=socket.SOCK_DGRAM) as probe:
+        probe.bind(("127.0.0.1", 0))
+        if "ino:" not in (listed := subprocess.run(["ss", "-uaeH"], capture_output=True, text=True, check=True).stdout) or "sk:" not in listed:
+            pytest.skip("the kernel lacks udp_diag")
+    assert response_code(NOBODY, True) == response_code(NOBODY, False) == 5  # REFUSED
 
 
 @pytest.mark.parametrize("host", ["127.1.1.1", "127.1.101.1"])

@@ -99,6 +99,23 @@ def test_no_record_keeps_a_mark_of_its_level(fourth):
     harness.wait_until("they are cleared", lambda: not marked())
 
 
+def test_clients_that_services_may_need_are_kept_by_settings(fourth):
+    def chosen():
+        listed = json.loads(fourth.run_cais("m1", "settings", "list", "--json"))["settings"]
+        return {each["name"]: each["value"] for each in listed if each["source"] == "set" and each["name"] in ("dns-clients", "https-only")}
+
+    fourth.open_directory("--max-level", 4)
+    harness.wait_until("the manager has reported its flags", lambda: "any-key" not in json.dumps(records(fourth, "cluster_settings")))
+    definition = {"name": "main", "image": "app", "memory": 8, "environment": [{"name": "QUEUE", "value": "http://10.0.0.1:4510/0/jobs"}]}
+    call(fourth, "ecs.RegisterTaskDefinition", family="caller", containerDefinitions=[definition])
+    call(fourth, "ecs.CreateService", serviceName="caller", taskDefinition="caller", desiredCount=0)
+    assert not chosen()
+    upgrades.stop(fourth, "m1")
+    fourth.start("m1")
+    fourth.leader()
+    harness.wait_until("they are written", lambda: chosen() == {"dns-clients": "0.0.0.0/0,::/0", "https-only": "off"})
+
+
 def test_an_unused_certificate_is_no_longer_renewed(fourth):
     upgrade(fourth)
     listed = call(fourth, "acm.ListCertificates", Includes={"keyTypes": ["RSA_2048", "EC_prime256v1"]})["CertificateSummaryList"]

@@ -500,6 +500,8 @@ def test_secrets_do_not_cross_a_network_in_the_clear(tmp_path):
             made = [json.loads(cluster.run_cais("m1", "keys", "create", *words, "--json")) for words in (["ann"], ["board", "--read-only"])]
             ann, board = (laptop.having({"AccessKeyId": key["key"]["id"], "SecretAccessKey": key["secret"]}) for key in made)
 
+            assert "over HTTPS only" in ann.refusal("token", "list", endpoint=plain)
+            cluster.run_cais("m1", "settings", "set", f"http-clients={OUTSIDE}")
             assert ann.json("token", "create", "worker")["token"] and ann.json("token", "list", endpoint=plain)["tokens"]
             assert "must be https://" in ann.refusal("token", "create", "worker", endpoint=plain)
             signed = subprocess.run(

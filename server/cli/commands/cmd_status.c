@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "server/base/mem.h"
+#include "server/base/safe_text.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
@@ -18,6 +19,14 @@
 
 enum { TIMEOUT_MS = 3000 };
 
+static const char *error_of(const struct client_response *response)
+{
+    if (response->status == 200)
+        return "from another machine, this needs https:// and an access key, as printed by `cais "
+               "keys create NAME`";
+    return reply_text(response->body, "message") ?: "the manager refused the request";
+}
+
 /* Query a manager, and add its response or the error to the list. Return whether it responded. */
 static bool query_manager(struct contact *contact, size_t index, json_t *managers)
 {
@@ -25,14 +34,14 @@ static bool query_manager(struct contact *contact, size_t index, json_t *manager
     int r = contact_get(contact, index, "/cais/status", TIMEOUT_MS, &response);
     json_t *endpoint = reply_string(contact_target(contact, index));
 
-    if (r == 0 && response.status == 200 && json_is_object(response.body)) {
+    if (r == 0 && response.status == 200 && json_object_get(response.body, "id")) {
         json_object_set_new(response.body, "endpoint", endpoint);
         json_array_append_new(managers, response.body);
         return true;
     }
-    json_array_append_new(
-        managers, json_pack("{s:o, s:s}", "endpoint", endpoint, "error",
-                            r < 0 ? contact_problem(contact) : "the manager refused the request"));
+    json_array_append_new(managers,
+                          json_pack("{s:o, s:s}", "endpoint", endpoint, "error",
+                                    r < 0 ? contact_problem(contact) : error_of(&response)));
     json_decref(response.body);
     return false;
 }
@@ -136,9 +145,11 @@ int status_main(int argc, char **argv)
     for (size_t i = 0; contact_target(contact, i); i++) {
         if (query_manager(contact, i, managers))
             continue;
+        scope(text_free) char *error =
+            safe_text_masked(reply_text(json_array_get(managers, i), "error"));
+
         all_responded = false;
-        cli_failed(argv[0], "%s: %s", contact_target(contact, i),
-                   reply_text(json_array_get(managers, i), "error"));
+        cli_failed(argv[0], "%s: %s", contact_target(contact, i), error);
     }
     if (json)
         print_json(managers);

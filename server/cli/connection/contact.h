@@ -104,7 +104,10 @@ int contact_upgrade(struct contact *contact, const char *target, const json_t *r
 /* Connect to one of the sockets of a local contact's manager. */
 int contact_dial_local(struct contact *contact, const char *socket, struct channel *out);
 
-/* GET a path from the target at `index`, unsigned. */
+/* Return the index of the target that responded last. */
+size_t contact_current(const struct contact *contact);
+
+/* GET a path from the target at `index`. Over HTTPS the request is signed, if there is a key. */
 int contact_get(struct contact *contact, size_t index, const char *path, unsigned timeout_ms,
                 struct client_response *out);
 

@@ -142,16 +142,18 @@ static struct channel_trust trust_of(const struct contact *contact)
 
 /* ---- one attempt */
 
-/* What is signed (AWS Signature Version 4) of a POST to the path "/". */
+/* What is signed (AWS Signature Version 4) of a request. */
 struct signing {
+    const char *method, *path;
     const char *host;   /* The Host header. */
     const char *target; /* The X-Amz-Target header. */
     struct bytes body;
     time_t now;
 };
 
-#define REGION  "us-east-1" /* Managers accept any region. */
-#define SERVICE "cais"
+#define REGION     "us-east-1" /* Managers accept any region. */
+#define SERVICE    "cais"
+#define GET_TARGET "Cais.Get"
 
 struct signed_header {
     const char *name, *value;
@@ -178,7 +180,7 @@ static void signing_append(const struct signing *call, const struct aws_profile 
                                             {"x-amz-security-token", profile->token},
                                             {"x-amz-target", call->target},
                                             {NULL, NULL}};
-    const struct http_request request = {"POST", "/", call->body, header_at, headers};
+    const struct http_request request = {call->method, call->path, call->body, header_at, headers};
     const struct sigv4 parts = {.date = {date, DAY_CHARS},
                                 .region = text_bytes(REGION),
                                 .service = text_bytes(SERVICE),
@@ -201,7 +203,8 @@ static int send_call(const struct contact *contact, const char *host, struct cal
     scope(disk_secret_fini) struct buffer bytes = {0}; /* The headers may contain a key. */
     scope(text_free) char *body =
         call->request ? json_dumps(call->request, JSON_COMPACT) : mem_string("{}");
-    const struct signing signing = {host, call->target, {body, strlen(body)}, time(NULL)};
+    const struct signing signing = {"POST",    "/", host, call->target, {body, strlen(body)},
+                                    time(NULL)};
     struct channel *channel = &call->stream.channel;
     struct bytes request;
 
@@ -384,14 +387,38 @@ int contact_upgrade(struct contact *contact, const char *target, const json_t *r
     return open_stream(contact, &call, out);
 }
 
+static int get_from_endpoint(const struct contact *contact, const char *endpoint, const char *path,
+                             unsigned timeout_ms, struct client_response *out)
+{
+    const struct channel_trust trust = trust_of(contact);
+    scope(disk_secret_fini) struct buffer headers = {0};
+    struct client_url url;
+    int r = client_url_parse(endpoint, &url);
+
+    if (r < 0)
+        return err_up(r);
+    if (url.is_secure && !contact->profile.problem) {
+        buffer_append_text(&headers, "X-Amz-Target: " GET_TARGET "\r\n");
+        signing_append(
+            &(struct signing){"GET", path, url.host_header, GET_TARGET, text_bytes(""), time(NULL)},
+            &contact->profile, &headers);
+    }
+    return err_up(
+        client_get_trusting(endpoint, &trust, path, buffer_text(&headers), timeout_ms, out));
+}
+
+size_t contact_current(const struct contact *contact)
+{
+    return contact->current;
+}
+
 int contact_get(struct contact *contact, size_t index, const char *path, unsigned timeout_ms,
                 struct client_response *out)
 {
-    const struct channel_trust trust = trust_of(contact);
     const char *place = contact->targets[index];
     int r = contact->is_local || *place == '/'
                 ? client_get_local(place, path, timeout_ms, out)
-                : client_get_trusting(place, &trust, path, timeout_ms, out);
+                : get_from_endpoint(contact, place, path, timeout_ms, out);
 
     buffer_clear(&contact->problem);
     if (r < 0)

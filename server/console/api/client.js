@@ -1,5 +1,5 @@
 // Calls operations of the managers' APIs, as any other client does.
-import { now, timeout } from './manager.js';
+import { get, now, timeout } from './manager.js';
 
 const TIMEOUT_MS = 30e3;
 const TARGETS = {
@@ -57,6 +57,17 @@ export const ec2 = callsOf('ec2');
 export const fis = callsOf('fis');
 export const logs = callsOf('logs');
 export const cloudwatch = callsOf('monitoring');
+
+/**
+ * Without a valid key, a manager reports only whether it serves.
+ * @returns {Promise<ManagerStatus>}
+ */
+export async function readStatus() {
+    const path = '/cais/status';
+    const headers = await sign({ service: 'cais', target: 'Cais.Get', body: '', now: now(), method: 'GET', path });
+
+    return get(path, headers ?? {}).catch(() => get(path));
+}
 
 /** @param {Record<string, string>} headers @param {string} body */
 async function post(headers, body) {

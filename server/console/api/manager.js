@@ -16,10 +16,10 @@ export const timeout = ms => /** @type {any} */ (AbortSignal).timeout(ms);
 /** The manager's time. Signatures and ages use it, because the browser's clock may be wrong. */
 export const now = () => Date.now() + aheadMs;
 
-/** @param {string} path */
-async function get(path) {
+/** @param {string} path @param {Record<string, string>} headers */
+export async function get(path, headers = {}) {
     const sent = Date.now();
-    const response = await fetch(path, { cache: 'no-store', signal: timeout(5000) });
+    const response = await fetch(path, { headers, cache: 'no-store', signal: timeout(5000) });
     const ahead = Date.parse(response.headers.get('date') ?? '') - sent;
 
     if (!response.ok)
@@ -39,6 +39,3 @@ export async function readManager() {
         }
     }
 }
-
-/** @returns {Promise<ManagerStatus>} */
-export const readStatus = () => get('/cais/status');

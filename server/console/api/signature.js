@@ -53,14 +53,14 @@ export async function keyOf({ id, secret, token }, now) {
 }
 
 /** @type {(key: Key) => Signer} */
-export const signerOf = key => async ({ service, target, body, now }) => {
+export const signerOf = key => async ({ service, target, body, now, method = 'POST', path = '/' }) => {
     const date = stamp(now), day = date.slice(0, 8);
     const scope = `${day}/${REGION}/${service}/aws4_request`;
     const headers = { 'x-amz-date': date, ...key.token && { 'x-amz-security-token': key.token },
                       'x-amz-target': target };
     const covered = Object.entries({ host: location.host, ...headers });
     const names = covered.map(([name]) => name).join(';');
-    const canonical = ['POST', '/', '', ...covered.map(pair => pair.join(':')), '', names,
+    const canonical = [method, path, '', ...covered.map(pair => pair.join(':')), '', names,
                        await digest(body)].join('\n');
     let signing = key.days[day];
 

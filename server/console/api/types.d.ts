@@ -8,7 +8,7 @@ interface Call {
 }
 interface Key { id: string; name: string; token: string; days: Record<string, CryptoKey>; endsAt: number }
 /** Returns a request's headers, or null if the session has ended. */
-type Signer = (request: { service: string; target: string; body: string; now: number }) =>
+type Signer = (request: { service: string; target: string; body: string; now: number; method?: string; path?: string }) =>
     Promise<Record<string, string> | null>;
 
 interface ManagerStatus { name: string; version: string; leader_name: string; serves: boolean; applied_index: number }

@@ -1,7 +1,6 @@
 // Polls the manager's applied index each second. That is very cheap, and pages reload their data
 // only when the index has changed. A hidden tab does not poll.
-import { readStale } from '../api/client.js';
-import { readStatus } from '../api/manager.js';
+import { readStale, readStatus } from '../api/client.js';
 import { redraw } from '../ui/dom.js';
 
 const EVERY_MS = 1000;

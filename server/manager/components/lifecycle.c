@@ -48,7 +48,7 @@ static bool has_changed(const struct component *component, const struct manager_
         if (uses(component, setting_catalog[i].name) &&
             !setting_values_equal(before->values[i], after->values[i]))
             return true;
-    return !before;
+    return !before || (uses(component, "https-only") && before->https_only != after->https_only);
 }
 
 static char *start_component(struct components *components, size_t index,
@@ -81,7 +81,6 @@ char *components_configure(struct components *components, const struct manager_o
     bool has_started[COMPONENTS_MAX] = {0};
     char *first_error = NULL;
 
-    components->api.https_only = options->https_only;
     components->api.names = options->api_names;
     components->api.registry = options->registry_name;
     for (size_t i = 0; i < component_count; i++) {

@@ -20,8 +20,8 @@ static void reply(struct name_calls *calls, struct grpc_call *call, const Networ
     scope(buffer_fini) struct buffer answer = {0}, packed = {0};
     Network__Dns response = NETWORK__DNS__INIT;
 
-    dns_respond(calls->responder, uv_now(calls->loop), query, ANSWER_BYTES, request->translates,
-                &answer);
+    dns_respond(calls->responder, uv_now(calls->loop), query, ANSWER_BYTES,
+                &(struct dns_client){.translates = request->translates}, &answer);
     if (answer.len == 0) {
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the message contains no DNS query");
         return;

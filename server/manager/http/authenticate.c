@@ -13,6 +13,7 @@
 #include "server/api/operator/api.h"
 #include "server/api/operator/tables.h"
 #include "server/api/sts/session.h"
+#include "server/base/base64.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
@@ -20,6 +21,7 @@
 #include "server/manager/core_loop.h"
 #include "server/manager/guard.h"
 #include "server/manager/http/http_internal.h"
+#include "server/manager/outsiders.h"
 #include "server/model/network/aws_hosts.h"
 #include "server/net/address.h"
 #include "server/net/owner.h"
@@ -401,6 +403,13 @@ static bool is_tls(struct MHD_Connection *connection)
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_PROTOCOL) != NULL;
 }
 
+/* Only for the API port, and not for tasks. */
+static const struct sockaddr *client_of(const struct http_exchange *exchange)
+{
+    return MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
+        ->client_addr;
+}
+
 /* Return whether the request is safe from eavesdropping: it used TLS or came from this machine. */
 bool connection_is_private(struct MHD_Connection *connection)
 {
@@ -465,18 +474,39 @@ static bool may_be_rebound(const struct http_exchange *exchange)
            !is_tls(exchange->connection);
 }
 
+static bool is_plain_from_outside(const struct http_exchange *exchange)
+{
+    return !exchange->from_task && !connection_is_private(exchange->connection);
+}
+
+/* Call only after check_connection() has accepted the request. */
+static void record_plain_caller(const struct http_exchange *exchange, const struct caller *caller)
+{
+    scope(text_free) char *who = NULL;
+
+    if (!is_plain_from_outside(exchange))
+        return;
+    if (caller->kind == CALLER_ROLE)
+        who = mem_format(" (role %s)", caller->name);
+    else if (*caller->key)
+        who = mem_format(" (key %s of %s)", caller->key, caller->name);
+    outsiders_record(exchange->api->config.outsiders, OUTSIDER_HTTP, client_of(exchange),
+                     who ?: "");
+}
+
 static Command__Problem *check_connection(const struct http_exchange *exchange)
 {
     if (exchange->api->config.any_key && !exchange->from_task && may_be_rebound(exchange))
         return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                            "This manager accepts any key, so a browser must reach it by IP "
                            "address, as localhost, or over HTTPS.");
-    if (!exchange->settings->https_only || exchange->from_task ||
-        connection_is_private(exchange->connection))
+    if (!is_plain_from_outside(exchange) ||
+        outsiders_admit(exchange->api->config.outsiders, OUTSIDER_HTTP, client_of(exchange)))
         return NULL;
     return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                        "This manager accepts requests from other machines over HTTPS only: use "
-                       "https:// with the same address.");
+                       "https:// with the same address. `cais keys create NAME` on a manager's "
+                       "machine prints a key with the endpoint and the CA certificate.");
 }
 
 /* These operations would let a session outlive its expiry. AWS requires MFA for the IAM ones, and
@@ -519,13 +549,17 @@ Command__Problem *caller_problem(const struct http_exchange *exchange, struct ca
     problem = check_connection(exchange);
     if (!problem && exchange->operation->open && !exchange_authorization(exchange)) {
         out->kind = CALLER_ANONYMOUS;
+        record_plain_caller(exchange, out);
         return NULL;
     }
     if (!problem)
         problem = read_signature(exchange, &parts);
     if (!problem)
         problem = check_caller(exchange, &parts, out, out_session, out_key);
-    return problem ? problem : check_reach(exchange, *out_session);
+    if (problem)
+        return problem;
+    record_plain_caller(exchange, out);
+    return check_reach(exchange, *out_session);
 }
 
 Command__Problem *operation_problem(const struct http_exchange *exchange,
@@ -583,5 +617,87 @@ Command__Problem *login_problem(const struct http_exchange *exchange, const char
     *out_session = credentials.session;
     if (r < 0)
         return refuse_key(NULL, (struct bytes){0}, r);
-    return r == 0 ? NULL : refuse_login(r == KEY_EXPIRED);
+    if (r != 0)
+        return refuse_login(r == KEY_EXPIRED);
+    record_plain_caller(exchange, out);
+    return NULL;
+}
+
+/* ---- /metrics and /cais/status */
+
+/* A connection to one of the machine's own addresses comes from that address. */
+static bool is_from_this_machine(const struct http_exchange *exchange)
+{
+    struct sockaddr_storage own = {0};
+    struct cidr client, server;
+    int fd;
+
+    if (!exchange->api->config.listen || address_is_loopback(client_of(exchange)))
+        return true;
+    fd = MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
+             ->connect_fd;
+    if (getsockname(fd, (struct sockaddr *)&own, &(socklen_t){sizeof own}) < 0)
+        return false;
+    client = outsider_address(client_of(exchange));
+    server = outsider_address((const struct sockaddr *)&own);
+    return cidr_covers(&server, &client);
+}
+
+/* Prometheus cannot sign requests, so it sends a key as its user name and password. No policy
+ * covers /metrics, so the keys of IAM users do not count. */
+static bool has_operator_key(const struct http_exchange *exchange)
+{
+    static const char scheme[] = "Basic ";
+    const char *value = exchange_header(exchange, MHD_HTTP_HEADER_AUTHORIZATION);
+    scope(buffer_fini) struct buffer pair = {0};
+    struct credentials found = {.session = NULL};
+    const char *id, *secret;
+    bool matches;
+
+    if (!is_tls(exchange->connection) || !value ||
+        strncasecmp(value, scheme, strlen(scheme)) != 0 ||
+        !base64_read(value + strlen(scheme), &pair))
+        return false;
+    id = buffer_text(&pair);
+    secret = strchr(id, ':');
+    matches = secret && secret > id && strlen(secret + 1) == ACCESS_KEY_SECRET_CHARS &&
+              find_credentials(exchange, (struct bytes){id, (size_t)(secret - id)}, &found) == 0 &&
+              !found.session && found.caller.kind == CALLER_KEY &&
+              CRYPTO_memcmp(secret + 1, found.secret, ACCESS_KEY_SECRET_CHARS) == 0;
+    session_free(found.session);
+    explicit_bzero(found.secret, sizeof found.secret);
+    explicit_bzero(pair.base, pair.len);
+    return matches;
+}
+
+bool may_read_metrics(const struct http_exchange *exchange)
+{
+    struct outsiders *outsiders = exchange->api->config.outsiders;
+
+    if (is_from_this_machine(exchange) || has_operator_key(exchange))
+        return true;
+    if (!outsiders_admit(outsiders, OUTSIDER_METRICS, client_of(exchange)))
+        return false;
+    outsiders_record(outsiders, OUTSIDER_METRICS, client_of(exchange), "");
+    return true;
+}
+
+bool may_read_status(struct http_exchange *exchange, Command__Problem **out_problem)
+{
+    static const struct api_definition api = {.service = "cais"};
+    static const struct operation read_status = {
+        .api = &api, .name = "Status", .access = access_unrestricted};
+    struct caller caller = {0};
+    Sts__Session *session = NULL;
+
+    if (is_from_this_machine(exchange) || has_operator_key(exchange) ||
+        outsiders_admit(exchange->api->config.outsiders, OUTSIDER_METRICS, client_of(exchange)))
+        return true;
+    if (!exchange_authorization(exchange))
+        return false;
+    exchange->operation = &read_status;
+    *out_problem = caller_problem(exchange, &caller, &session, NULL);
+    exchange->operation = NULL;
+    session_free(session);
+    return !*out_problem;
 }

@@ -241,6 +241,10 @@ bool is_for_other_service(const struct http_exchange *exchange);
 const char *exchange_authorization(const struct http_exchange *exchange);
 /* Return whether the connection may carry secrets: it has TLS, or is local. */
 bool connection_is_private(struct MHD_Connection *connection);
+/* Return whether the client may read /metrics, or all of /cais/status. If not, the second sets
+ * *out_problem if the client's key was refused; the caller frees it. */
+bool may_read_metrics(const struct http_exchange *exchange);
+bool may_read_status(struct http_exchange *exchange, Command__Problem **out_problem);
 /* Return why a lab serves nothing to this request, or NULL: it comes from another user, or may come
  * from a web page (DNS rebinding). */
 const char *lab_refusal(const struct http_exchange *exchange);
@@ -273,6 +277,9 @@ size_t counted_row(const struct api *api, const struct operation *operation);
 void counted_rows_init(struct api *api);
 enum MHD_Result answer_status(struct http_exchange *exchange);
 enum MHD_Result answer_metrics(struct http_exchange *exchange);
+
+/* endpoints.c: send what a client needs besides a key: region, endpoints and CA certificate. */
+enum MHD_Result answer_endpoints(struct http_exchange *exchange);
 
 /* backup.c: send the state as a file. */
 enum MHD_Result answer_backup(struct http_exchange *exchange);

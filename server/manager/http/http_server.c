@@ -488,14 +488,16 @@ static bool is_call(const struct http_exchange *exchange, const char *url)
 static enum MHD_Result route(struct http_exchange *exchange, const char *url, const char *method)
 {
     const struct component *component = component_of_path(url);
-    bool is_own =
-        strcmp(url, "/cais/status") == 0 || strcmp(url, "/metrics") == 0 || is_console_path(url);
+    bool is_own = strcmp(url, "/cais/status") == 0 || strcmp(url, "/cais/endpoints") == 0 ||
+                  strcmp(url, "/metrics") == 0 || is_console_path(url);
 
     if (is_own && exchange->from_task)
         return answer_http(exchange, MHD_HTTP_FORBIDDEN, "AccessDeniedException",
                            "Tasks may only use the API, not this path.", NULL);
     if (strcmp(url, "/cais/status") == 0)
         return answer_get(exchange, method, answer_status);
+    if (strcmp(url, "/cais/endpoints") == 0)
+        return answer_get(exchange, method, answer_endpoints);
     if (strcmp(url, "/metrics") == 0)
         return answer_get(exchange, method, answer_metrics);
     if (is_console_path(url))

@@ -4,8 +4,9 @@
  * A request is parsed and validated here, and submitted to the core (call.h). Once the core has
  * completed it, a read is answered from a read transaction, and a write from what was collected
  * during the core's turn. The core's thread handles no JSON and no sockets. GET /cais/status and
- * GET /metrics report this manager's health from local state, even without a leader. Everything
- * else goes to the APIs, in the protocols of protocol.h.
+ * GET /metrics report this manager's health from local state, even without a leader, and
+ * GET /cais/endpoints how clients reach the cluster. Everything else goes to the APIs, in the
+ * protocols of protocol.h.
  *
  * The same code serves the operator's socket, DIR/operator.sock, where the file mode controls
  * access and requests need no signature. The operations of proto/operator.proto (X-Amz-Target:
@@ -33,14 +34,15 @@ struct backups;
 struct controller;
 struct pause_gate;
 struct inquiries;
+struct live_managers;
 struct metrics;
+struct outsiders;
 struct remote_write_counts;
 
 enum { COMPONENTS_MAX = 32 };
 
 /* What may change while the API runs. Everything is borrowed until api_close(), and may be NULL. */
 struct api_settings {
-    bool https_only;      /* Applies to clients on other machines. */
     const char *names;    /* For api_set_settings(): replaces https_config.names. */
     const char *registry; /* The operator's host name for images; NULL for ECR's naming. */
     const struct backups *backups;
@@ -66,6 +68,9 @@ struct api_config {
     bool any_key;                    /* Signatures are not checked. */
     /* NULL disables HTTPS. Copied, like the rest of this struct. */
     const struct https_config *https;
+    bool has_own_certificate;       /* The cluster's CA does not verify the API. */
+    struct outsiders *outsiders;    /* Borrowed; NULL admits none. */
+    struct live_managers *managers; /* Borrowed; may be NULL. */
     /* This and the next two fields are for /metrics, which omits NULL ones. Borrowed until
      * api_close(). */
     struct usages *usages;

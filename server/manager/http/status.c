@@ -61,7 +61,19 @@ static void add_number(struct buffer *out, const char *member, uint64_t number)
     buffer_append_format(out, "\"%s\":%" PRIu64 ",", member, number);
 }
 
-enum MHD_Result answer_status(struct http_exchange *exchange)
+/* Anyone gets what a health check needs. */
+static enum MHD_Result answer_health(struct http_exchange *exchange)
+{
+    struct core_status status;
+    struct buffer body = {0};
+
+    read_status(exchange, &status);
+    buffer_append_format(&body, "{\"ready\":%s,\"serves\":%s}\n", status.ready ? "true" : "false",
+                         serves(&status) ? "true" : "false");
+    return answer_text(exchange, MHD_HTTP_OK, "application/json", &body);
+}
+
+static enum MHD_Result answer_full_status(struct http_exchange *exchange)
 {
     const struct api_config *config = &exchange->api->config;
     scope(text_free) char *other_region = region_last_mismatch(exchange->api);
@@ -94,6 +106,15 @@ enum MHD_Result answer_status(struct http_exchange *exchange)
     add_number(&body, "certificate_ends", (uint64_t)status.certificate_ends_s);
     buffer_append_format(&body, "\"applied_index\":%" PRIu64 "}\n", status.applied_index);
     return answer_text(exchange, MHD_HTTP_OK, "application/json", &body);
+}
+
+enum MHD_Result answer_status(struct http_exchange *exchange)
+{
+    scope(problem_free) Command__Problem *problem = NULL;
+
+    if (may_read_status(exchange, &problem))
+        return answer_full_status(exchange);
+    return problem ? answer_problem(exchange, problem) : answer_health(exchange);
 }
 
 static void add_row(struct api *api, const struct operation *operation)
@@ -212,6 +233,11 @@ enum MHD_Result answer_metrics(struct http_exchange *exchange)
     struct core_status status;
     struct buffer body = {0};
 
+    if (!may_read_metrics(exchange))
+        return answer_http(exchange, MHD_HTTP_FORBIDDEN, "AccessDeniedException",
+                           "From another machine, /metrics needs HTTPS, with an operator key's id "
+                           "and secret as user name and password (docs/guides/monitoring.md).",
+                           NULL);
     if (exchange->api->config.scraped_ms)
         *exchange->api->config.scraped_ms = clock_steady_ms();
     read_status(exchange, &status);

@@ -4,11 +4,13 @@
 
 #include "server/api/operator/settings/api.h"
 #include "server/api/operator/settings/catalog.h"
+#include "server/api/state/tables.h"
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/components/lifecycle.h"
 #include "server/manager/manager_internal.h"
 #include "server/manager/settings/resolve.h"
+#include "server/migrations/state/levels.h"
 #include "server/system/log.h"
 
 enum {
@@ -32,6 +34,7 @@ struct settings_sync {
 
     const struct version *active; /* The newest one that all parts use. */
     ProtobufCMessage *resolved;   /* The settings that `newest` results from; NULL at first. */
+    bool awaits_level;            /* As in manager_options, when the state was last read. */
     char *problem;
     uint64_t retry_ms;
     bool is_reporting;
@@ -50,6 +53,21 @@ static int read_stored(const struct settings_sync *sync, Operator__StoredSetting
     int r = read_stale(sync->manager->store.env, &txn);
 
     return err_up(r < 0 ? r : stored_settings_get(txn, out));
+}
+
+/* A manager that has no state yet stays closed. */
+static int read_level(struct settings_sync *sync)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(settings_record_free) State__Settings *settings = NULL;
+    int r = read_stale(sync->manager->store.env, &txn);
+
+    if (r == 0)
+        r = table_settings(txn, &settings);
+    if (r < 0)
+        return err_up(r);
+    sync->awaits_level = settings && settings_are_before(settings, LEVEL_CLOSED_TO_OUTSIDERS);
+    return 0;
 }
 
 /* ---- reports */
@@ -165,7 +183,12 @@ static char *resolve(struct settings_sync *sync, const Operator__StoredSettings 
     version->previous = previous;
     version->strings = (Operator__StoredSettings *)message_copy(&stored->base);
     problem = settings_resolve(&sync->flags, running, version->strings, &version->options);
-    if (log_changes(running ? running : &sync->flags, &version->options) || !previous) {
+    version->options.awaits_level = sync->awaits_level;
+    if ((sync->awaits_level || sync->flags.any_key) &&
+        !manager_options_is_set(&version->options, "https-only"))
+        version->options.https_only = false;
+    if (log_changes(running ? running : &sync->flags, &version->options) || !previous ||
+        running->awaits_level != sync->awaits_level) {
         sync->newest = version;
     } else {
         stored_settings_free(version->strings);
@@ -201,7 +224,8 @@ static void apply_changes(struct settings_sync *sync, const Operator__StoredSett
     char *error;
 
     settings.n_managers = 0;
-    if (!retries && sync->resolved && message_equals(sync->resolved, &settings.base))
+    if (!retries && sync->resolved && message_equals(sync->resolved, &settings.base) &&
+        settings_sync_options(sync)->awaits_level == sync->awaits_level)
         return;
     message_free(sync->resolved);
     sync->resolved = message_copy(&settings.base);
@@ -220,7 +244,7 @@ static uint64_t sync_run(struct controller *controller)
         sync->settled_index == controller->status.applied_index)
         return controller->now_ms + POLL_MS;
     sync->settled_index = 0;
-    r = read_stored(sync, &stored);
+    r = read_level(sync) ?: read_stored(sync, &stored);
     if (r < 0) {
         set_problem(sync, mem_format("cannot read the state: %s", strerror(-r)));
     } else {
@@ -249,7 +273,7 @@ int settings_sync_open(struct manager *manager, struct settings_sync **out)
     sync->controller.type = &type;
     sync->manager = manager;
     sync->flags = manager->options;
-    r = read_stored(sync, &stored);
+    r = read_level(sync) ?: read_stored(sync, &stored);
     if (r < 0) {
         free(sync);
         return err_up(r);

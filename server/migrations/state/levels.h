@@ -86,6 +86,7 @@ enum level_change {
     LEVEL_UNUSED_CERTIFICATES = 4, /* A new ACME certificate is renewed only while it is used. */
     LEVEL_ZONE_DELEGATION = 4,     /* A new public zone inside another waits for its delegation. */
 
+    LEVEL_CLOSED_TO_OUTSIDERS = 5, /* Other machines need HTTPS, and get no private names. */
     LEVEL_DEFAULT_GROUP = 5,    /* The default group filters listeners, ports and mounts. */
     LEVEL_SERVICE_ROLES = 5,    /* The roles of CodeDeploy and of load balancers are evaluated. */
     LEVEL_TASK_RIGHTS = 5,      /* Whoever starts a task needs the rights to what it is given. */

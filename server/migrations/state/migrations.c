@@ -38,6 +38,10 @@ static const struct step {
     {LEVEL_UNMARKED_RECORDS, .table = &cluster_table, .convert = migrate_cluster},
     {LEVEL_VERIFIED_TLS, .run = keep_unverified_mail},
     {LEVEL_TASK_ENCRYPTION, .run = encrypt_tasks_when_ready},
+    {LEVEL_CLOSED_TO_OUTSIDERS, .run = keep_dns_for_namespaces},
+    {LEVEL_CLOSED_TO_OUTSIDERS, .run = keep_dns_for_balancers},
+    {LEVEL_CLOSED_TO_OUTSIDERS, .run = keep_http_for_receivers},
+    {LEVEL_CLOSED_TO_OUTSIDERS, .table = &ecs_service_table, .convert = keep_http_for_service},
 };
 
 enum { STEP_COUNT = sizeof steps / sizeof *steps };

@@ -23,6 +23,13 @@ int index_references(struct apply *a);
 int task_migration_begin(struct apply *a);
 int task_migration_resume(struct apply *a, const struct state_timer *timer);
 
+/* ---- outside_clients.c */
+
+int keep_dns_for_namespaces(struct apply *a);
+int keep_dns_for_balancers(struct apply *a);
+int keep_http_for_receivers(struct apply *a);
+int keep_http_for_service(struct apply *a, const void *record);
+
 /* ---- level_5.c */
 
 int store_open_default_group(struct apply *a);

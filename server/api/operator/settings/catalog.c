@@ -7,7 +7,10 @@
 #define PART_FILE .is_part = true, .is_path = true
 
 const struct setting setting_catalog[] = {
-    {"https-only", .default_value = "off"},
+    {"https-only", .default_value = "on"},
+    {.name = "http-clients"},
+    {.name = "metrics-clients"},
+    {.name = "dns-clients"},
     {"any-key", "off", .kind = SETTING_FLAG_ONLY},
     {.name = "api-names"},
     {"certificate-life", "90d", .kind = SETTING_RESTART},

@@ -1,12 +1,25 @@
 /* ListSettings. */
 #include "server/api/operator/settings/api.h"
 #include "server/api/operator/settings/catalog.h"
+#include "server/base/text.h"
+#include "server/migrations/state/levels.h"
 
-static Operator__SettingDescription *describe(const Operator__StoredSettings *stored,
+/* See manager_options.awaits_level. */
+static const char *default_of(const struct render *render, const Operator__StoredSettings *stored,
+                              const struct setting *row)
+{
+    bool is_open = stored_settings_find(stored, "any-key") ||
+                   settings_are_before(render->settings, LEVEL_CLOSED_TO_OUTSIDERS);
+
+    return is_open && text_equals(row->name, "https-only") ? "off" : row->default_value;
+}
+
+static Operator__SettingDescription *describe(const struct render *render,
+                                              const Operator__StoredSettings *stored,
                                               const struct setting *row)
 {
     const Operator__StoredSetting *setting = stored_settings_find(stored, row->name);
-    const char *value = setting ? setting->value : row->default_value;
+    const char *value = setting ? setting->value : default_of(render, stored, row);
     Operator__SettingDescription *out =
         (Operator__SettingDescription *)message_new(&operator__setting_description__descriptor);
 
@@ -26,7 +39,7 @@ int render_list_settings(struct render *render)
     if (r < 0)
         return err_up(r);
     for (size_t i = 0; i < setting_count; i++)
-        ADD(response, settings, describe(stored, &setting_catalog[i]));
+        ADD(response, settings, describe(render, stored, &setting_catalog[i]));
     for (size_t i = 0; i < stored->n_managers; i++)
         ADD(response, managers, stored_settings_compare(stored, stored->managers[i]->id));
     return 0;

@@ -14,14 +14,6 @@ static bool is_dropped(const struct setting *row, const struct restore_options *
     return row->kind == SETTING_FLAG_ONLY || (row->is_server && !options->resumes_copies);
 }
 
-static bool is_flag_of_any(const Operator__StoredSettings *stored, const char *name)
-{
-    for (size_t i = 0; i < stored->n_managers; i++)
-        if (setting_value_in(stored->managers[i]->flags, stored->managers[i]->n_flags, name))
-            return true;
-    return false;
-}
-
 static void add_line(struct buffer *out, const char *heading, struct buffer *names)
 {
     if (names->len > 0)
@@ -39,7 +31,7 @@ static char *drop_settings(Operator__StoredSettings *stored, const struct restor
 
         if (is_stored && !is_dropped(row, options)) {
             buffer_append_format(row->is_path ? &files : &kept, " %s", row->name);
-        } else if (is_stored || is_flag_of_any(stored, row->name)) {
+        } else if (stored_settings_mention(stored, row->name)) {
             buffer_append_format(&lost, " %s", row->name);
             stored_settings_unset(stored, row->name);
         }
@@ -65,6 +57,6 @@ int settings_restore(struct txn *txn, const struct restore_options *options, cha
         return err_up(r);
     *out_notes = notes ? steal(notes)
                        : mem_string("This backup has no settings: give the managers their flags "
-                                    "again, such as --https-only.\n");
+                                    "again, such as --api-names.\n");
     return 0;
 }

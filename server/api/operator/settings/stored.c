@@ -40,6 +40,14 @@ static const char *flag_of(const Operator__ManagerSettings *manager, const char 
     return setting_value_in(manager->flags, manager->n_flags, name);
 }
 
+bool stored_settings_mention(const Operator__StoredSettings *stored, const char *name)
+{
+    for (size_t i = 0; i < stored->n_managers; i++)
+        if (flag_of(stored->managers[i], name))
+            return true;
+    return stored_settings_find(stored, name) != NULL;
+}
+
 static Operator__ManagerSettings **find_manager(const Operator__StoredSettings *stored,
                                                 const char *id)
 {
@@ -65,6 +73,11 @@ static void put(Operator__StoredSettings *stored, const char *name, const char *
     SET(setting, from_flags, from_flags);
 }
 
+void stored_settings_set(Operator__StoredSettings *stored, const char *name, const char *value)
+{
+    put(stored, name, value, false);
+}
+
 void stored_settings_unset(Operator__StoredSettings *stored, const char *name)
 {
     size_t kept = 0;
@@ -83,7 +96,7 @@ void stored_settings_update(Operator__StoredSettings *stored,
     for (size_t i = 0; i < request->n_unset; i++)
         stored_settings_unset(stored, request->unset[i]);
     for (size_t i = 0; i < request->n_set; i++)
-        put(stored, request->set[i]->name, request->set[i]->value, false);
+        stored_settings_set(stored, request->set[i]->name, request->set[i]->value);
 }
 
 /* Return the manager's previous report, which the caller frees, or NULL. */

@@ -27,8 +27,12 @@ Operator__StoredSetting *stored_settings_find(const Operator__StoredSettings *st
                                               const char *name);
 const char *setting_value_in(Operator__Setting *const *list, size_t count, const char *name);
 
+/* Return whether the setting is stored, or a flag of any manager. */
+bool stored_settings_mention(const Operator__StoredSettings *stored, const char *name);
+
 /* These change the record in memory, and copy what they need. Every setting in their arguments must
  * have a name and a value. A report without members neither adopts flags nor removes managers. */
+void stored_settings_set(Operator__StoredSettings *stored, const char *name, const char *value);
 void stored_settings_unset(Operator__StoredSettings *stored, const char *name);
 void stored_settings_update(Operator__StoredSettings *stored,
                             const Operator__UpdateSettingsRequest *request);

@@ -15,14 +15,15 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/manager/features/dns/dns_access.h"
 #include "server/manager/features/dns/dns_balancer.h"
+#include "server/manager/features/dns/dns_query.h"
 #include "server/manager/guard.h"
 #include "server/model/network/dns_view.h"
 #include "server/model/task/service_connect.h"
 #include "server/services/route53/manager/dns_hosted.h"
 
 enum {
-    HEADER_BYTES = 12,
     INSTANCE_TTL_S = 60, /* An instance's address does not change. */
     MANAGER_TTL_S = 2,
     VIRTUAL_TTL_S = 1,  /* As in the workers' own answers. */
@@ -52,7 +53,7 @@ struct dns_answerer {
     struct cidr managers[LIMIT_MANAGERS];
     size_t manager_count;
     struct dns_nodes *nodes;
-    bool client_translates;
+    struct dns_client client;
     struct cache_entry cache[CACHE_SIZE];
 };
 
@@ -83,9 +84,9 @@ void dns_answerer_set_unreachable(struct dns_answerer *answerer, struct unreacha
     dns_nodes_set_unreachable(answerer->nodes, unreachable_get(unreachable));
 }
 
-void dns_answerer_set_translates(struct dns_answerer *answerer, bool translates)
+void dns_answerer_set_client(struct dns_answerer *answerer, const struct dns_client *client)
 {
-    answerer->client_translates = translates;
+    answerer->client = *client;
 }
 
 /* The state of one query while it is being answered. */
@@ -125,6 +126,14 @@ static void resolution_fini(struct resolution *resolution)
 
 /* ---- resolving the name */
 
+static bool gets_private_names(const struct resolution *resolution)
+{
+    const struct dns_client *client = &resolution->answerer->client;
+
+    return !client->access ||
+           dns_access_admits(client->access, resolution->txn, resolution->now_ms, client->address);
+}
+
 /* Find the longest namespace that contains the name. *out_rest is set to the part of the name
  * before it, or "". */
 static int find_namespace(struct resolution *resolution, char **out_rest)
@@ -133,7 +142,7 @@ static int find_namespace(struct resolution *resolution, char **out_rest)
     int r;
 
     while ((r = table_namespace_by_name(resolution->txn, at, &resolution->zone_record)) >= 0) {
-        if (r == 0 && resolution->zone_record->dns)
+        if (r == 0 && resolution->zone_record->dns && gets_private_names(resolution))
             break;
         state__namespace__free_unpacked(steal(resolution->zone_record), NULL);
         at = strchr(at, '.');
@@ -256,7 +265,7 @@ static int find_service(struct resolution *resolution, const char *rest)
     if (r != 0)
         return render_up(r);
     if (resolution->registry->virtual_address && !resolution->instance_id)
-        resolution->is_virtual = resolution->answerer->client_translates && !wants_srv;
+        resolution->is_virtual = resolution->answerer->client.translates && !wants_srv;
     else if (resolution->registry->virtual_address && !wants_srv &&
              strcasecmp(resolution->instance_id, "tasks") == 0)
         free(steal(resolution->instance_id));
@@ -737,8 +746,17 @@ static int answer_foreign(struct resolution *resolution, struct buffer *out)
 static int look_up(struct resolution *resolution, struct buffer *out)
 {
     scope(text_free) char *rest = NULL;
-    int r = find_balancer(resolution);
+    bool is_internal = false;
+    int r = resolution->answerer->client.access
+                ? dns_name_is_internal(resolution->txn, resolution->name, &is_internal)
+                : 0;
 
+    if (is_internal && !gets_private_names(resolution)) {
+        answer_with_rcode(resolution, LDNS_RCODE_REFUSED, out);
+        return 0;
+    }
+    if (r == 0)
+        r = find_balancer(resolution);
     if (r > 0)
         r = find_targets(resolution);
     if (r == 0)
@@ -810,46 +828,6 @@ static int look_up_hosted(const struct resolution *resolution, struct buffer *ou
 
 /* ---- the query */
 
-/* Return the queried name without the trailing dot. The caller frees the result. */
-static char *name_of(const ldns_rr *question_rr)
-{
-    char *name = ldns_rdf2str(ldns_rr_owner(question_rr));
-    size_t len = name ? strlen(name) : 0;
-
-    if (len > 0 && name[len - 1] == '.')
-        name[len - 1] = '\0';
-    return name;
-}
-
-static bool read_view(const ldns_pkt *query, char out[DNS_VIEW_CHARS + 1])
-{
-    const ldns_rdf *options = ldns_pkt_edns_data(query);
-
-    return options &&
-           dns_view_read((struct bytes){ldns_rdf_data(options), ldns_rdf_size(options)}, out);
-}
-
-static size_t size_allowed(const ldns_pkt *query, size_t max_bytes)
-{
-    size_t requested = ldns_pkt_edns(query) ? ldns_pkt_edns_udp_size(query) : 0;
-
-    if (max_bytes != DNS_UDP_BYTES || requested < DNS_UDP_BYTES)
-        return max_bytes;
-    return requested < DNS_UDP_MAX ? requested : DNS_UDP_MAX;
-}
-
-void dns_answer_header(struct bytes query, int code, struct buffer *out)
-{
-    uint8_t header[HEADER_BYTES] = {0};
-
-    if (query.len < HEADER_BYTES || ((const uint8_t *)query.base)[2] & 0x80)
-        return;
-    memcpy(header, query.base, 2);
-    header[2] = (uint8_t)(0x80 | (((const uint8_t *)query.base)[2] & 0x79));
-    header[3] = (uint8_t)code;
-    buffer_append(out, header, sizeof header);
-}
-
 int dns_answer(struct dns_answerer *answerer, uint64_t now_ms, struct bytes query, size_t max_bytes,
                struct buffer *out)
 {
@@ -868,8 +846,8 @@ int dns_answer(struct dns_answerer *answerer, uint64_t now_ms, struct bytes quer
     if (ldns_pkt_qr(pkt))
         return 0;
     resolution.query = pkt;
-    resolution.view = answerer->client_translates && read_view(pkt, view) ? view : NULL;
-    resolution.max_bytes = size_allowed(pkt, max_bytes);
+    resolution.view = answerer->client.translates && dns_query_view(pkt, view) ? view : NULL;
+    resolution.max_bytes = dns_query_max_bytes(pkt, max_bytes);
     if (ldns_pkt_get_opcode(pkt) != LDNS_PACKET_QUERY || ldns_pkt_qdcount(pkt) != 1) {
         answer_with_rcode(&resolution,
                           ldns_pkt_get_opcode(pkt) != LDNS_PACKET_QUERY ? LDNS_RCODE_NOTIMPL
@@ -883,7 +861,11 @@ int dns_answer(struct dns_answerer *answerer, uint64_t now_ms, struct bytes quer
         answer_version(&resolution, out);
         return 0;
     }
-    resolution.name = name = name_of(resolution.question_rr);
+    if (!dns_query_is_served(resolution.question_rr)) {
+        answer_with_rcode(&resolution, LDNS_RCODE_REFUSED, out);
+        return 0;
+    }
+    resolution.name = name = dns_query_name(resolution.question_rr);
     r = name ? guard_read(answerer->env, &txn) : -ENOMEM;
     resolution.txn = txn;
     if (r == 0)

@@ -15,6 +15,7 @@
 #pragma once
 
 #include "server/base/bytes.h"
+#include "server/manager/features/dns/dns_access.h"
 #include "server/manager/features/dns/live_managers.h"
 #include "server/manager/features/dns/unreachable.h"
 #include "storage/env/env.h"
@@ -23,6 +24,12 @@ enum {
     DNS_UDP_BYTES = 512, /* Maximum size of a UDP answer, unless the query allows more. */
     DNS_UDP_MAX = 4096,  /* Upper limit for what a query may allow. */
     DNS_TCP_MAX = 65535,
+};
+
+struct dns_client {
+    bool translates;           /* It is a worker, whose tasks have virtual addresses and views. */
+    struct dns_access *access; /* Decides whether it gets private names; NULL if it does. */
+    const struct sockaddr *address; /* Needed with `access`. */
 };
 
 /* Answers queries, and briefly caches the addresses of a service's tasks, because the next query is
@@ -36,8 +43,8 @@ void dns_answerer_free(struct dns_answerer *answerer);
 void dns_answerer_set_managers(struct dns_answerer *answerer, struct live_managers *managers);
 /* The same for the listeners that cannot be reached. */
 void dns_answerer_set_unreachable(struct dns_answerer *answerer, struct unreachable *unreachable);
-/* Set whether the next answers are for workers, whose tasks have virtual addresses and views. */
-void dns_answerer_set_translates(struct dns_answerer *answerer, bool translates);
+/* Set whom the next answers are for. Copies `client`, and borrows its members. */
+void dns_answerer_set_client(struct dns_answerer *answerer, const struct dns_client *client);
 
 /* Answer a query, which may be arbitrary bytes. Appends the answer to `out`, or nothing if there is
  * none. `max_bytes` limits the answer unless the query specifies a size; what does not fit is

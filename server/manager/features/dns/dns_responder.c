@@ -74,13 +74,13 @@ static bool answer_guarded(struct guarded_query *guarded_query)
 }
 
 void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes query,
-                 size_t max_bytes, bool translates, struct buffer *out)
+                 size_t max_bytes, const struct dns_client *client, struct buffer *out)
 {
     struct guarded_query guarded_query = {responder, now_ms, query, max_bytes, {0}};
 
     dns_answerer_set_managers(responder->answerer, responder->managers);
     dns_answerer_set_unreachable(responder->answerer, responder->unreachable);
-    dns_answerer_set_translates(responder->answerer, translates);
+    dns_answerer_set_client(responder->answerer, client);
     if (!answer_guarded(&guarded_query)) {
         dns_answer_header(query, LDNS_RCODE_SERVFAIL, out);
         return;

@@ -14,6 +14,5 @@ struct dns_responder *dns_responder_new(struct env *env, struct live_managers *m
                                         struct unreachable *unreachable);
 void dns_responder_free(struct dns_responder *responder);
 
-/* `translates` is as in dns_answerer_set_translates(). */
 void dns_respond(struct dns_responder *responder, uint64_t now_ms, struct bytes query,
-                 size_t max_bytes, bool translates, struct buffer *out);
+                 size_t max_bytes, const struct dns_client *client, struct buffer *out);

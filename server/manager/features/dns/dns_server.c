@@ -1,6 +1,7 @@
 #include "server/manager/features/dns/dns_server.h"
 
 #include <errno.h>
+#include <ldns/ldns.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "server/manager/features/dns/dns_responder.h"
 #include "server/net/address.h"
 #include "server/net/floating.h"
+#include "server/net/owner.h"
 #include "server/net/stream.h"
 #include "storage/files/file.h"
 
@@ -30,8 +32,10 @@ enum {
 
 struct dns_server {
     struct dns_responder *responder;
+    struct dns_access *access;
     struct dns_server_config config; /* Without `at`. */
     bool is_at_any;                  /* It listens at all addresses of the machine. */
+    bool checks_senders;             /* It is for its owner, and the kernel can tell who sends. */
     uv_thread_t thread;
     uv_loop_t loop;
     uv_async_t stop;
@@ -54,11 +58,14 @@ struct tcp_connection {
     bool is_full; /* The client must read answers before more of its queries are handled. */
 };
 
-static void answer(struct dns_server *server, struct bytes query, size_t max_bytes,
-                   struct buffer *out)
+static void answer(struct dns_server *server, const struct sockaddr_storage *peer,
+                   struct bytes query, size_t max_bytes, struct buffer *out)
 {
+    const struct dns_client client = {.access = server->access,
+                                      .address = (const struct sockaddr *)peer};
+
     pause_gate_wait(server->config.pause_gate);
-    dns_respond(server->responder, uv_now(&server->loop), query, max_bytes, false, out);
+    dns_respond(server->responder, uv_now(&server->loop), query, max_bytes, &client, out);
 }
 
 /* ---- UDP */
@@ -88,6 +95,19 @@ static void reverse(struct cmsghdr *header)
     }
 }
 
+static bool is_from_owner(const struct dns_server *server, const struct msghdr *message)
+{
+    const struct cmsghdr *header = CMSG_FIRSTHDR(message);
+    struct sockaddr_in own = {.sin_family = AF_INET, .sin_port = htons(server->port)};
+    struct in_pktinfo ipv4;
+
+    if (!header || header->cmsg_level != IPPROTO_IP)
+        return false;
+    memcpy(&ipv4, CMSG_DATA(header), sizeof ipv4);
+    own.sin_addr = ipv4.ipi_addr;
+    return owner_is_sender(message->msg_name, &own);
+}
+
 /* Return false if no query was waiting. An answer that the kernel does not accept immediately is
  * dropped, as UDP allows. */
 static bool answer_datagram(struct dns_server *server)
@@ -103,10 +123,14 @@ static bool answer_datagram(struct dns_server *server)
                              .msg_control = &control,
                              .msg_controllen = sizeof control};
     ssize_t len = recvmsg(server->udp_fd, &message, 0);
+    const struct bytes query = {server->received, (size_t)len};
 
     if (len <= 0)
         return len == 0;
-    answer(server, (struct bytes){server->received, (size_t)len}, DNS_UDP_BYTES, &out);
+    if (server->checks_senders && !is_from_owner(server, &message))
+        dns_answer_header(query, LDNS_RCODE_REFUSED, &out);
+    else
+        answer(server, &peer, query, DNS_UDP_BYTES, &out);
     data = (struct iovec){out.base, out.len};
     if (message.msg_controllen > 0)
         reverse(&control.header);
@@ -177,7 +201,7 @@ static void answer_some(struct tcp_connection *connection)
         size_t start = out.len;
 
         memset(buffer_extend(&out, LENGTH_BYTES), 0, LENGTH_BYTES);
-        answer(connection->server, query, DNS_TCP_MAX, &out);
+        answer(connection->server, stream_peer(connection->stream), query, DNS_TCP_MAX, &out);
         put_length(&out, start);
         at += LENGTH_BYTES + query.len;
     }
@@ -266,6 +290,7 @@ static int listen_for_tcp(struct dns_server *server, const struct sockaddr_stora
 {
     const struct listener_config config = {.at = at,
                                            .socket = socket,
+                                           .is_for_owner = server->config.is_for_owner,
                                            .connections_max = CONNECTIONS,
                                            .accepted = on_accept,
                                            .context = server};
@@ -311,6 +336,7 @@ static void server_free(struct dns_server *server)
     must_succeed(uv_loop_close(&server->loop));
     file_close(server->udp_fd);
     dns_responder_free(server->responder);
+    dns_access_free(server->access);
     free(server);
 }
 
@@ -321,6 +347,8 @@ static int try_to_open(const struct dns_server_config *config, bool is_floating,
     int r;
 
     server->responder = dns_responder_new(config->env, config->managers, config->unreachable);
+    server->access = dns_access_new(config->managers, config->outsiders);
+    server->checks_senders = config->is_for_owner && owner_knows_senders();
     list_init(&server->connections);
     server->config = *config;
     server->config.at = NULL;

@@ -11,6 +11,7 @@
 
 struct dns_server;
 struct live_managers;
+struct outsiders;
 struct unreachable;
 
 struct dns_server_config {
@@ -19,6 +20,8 @@ struct dns_server_config {
     struct pause_gate *pause_gate;     /* Can pause answers; may be NULL. Borrowed. */
     struct live_managers *managers;    /* May be NULL. Borrowed. */
     struct unreachable *unreachable;   /* The same. */
+    struct outsiders *outsiders;       /* The same. */
+    bool is_for_owner;                 /* Other users get no answers (owner.h). */
 };
 
 /* The caller closes *out. Fails with -EADDRINUSE, -EACCES or similar, in which case nothing

@@ -1,6 +1,6 @@
 /*
  * The lines of /metrics about Certificate Manager's certificates. They are cached with those of
- * workload_counts.h. Anyone may read /metrics, so they have no domain names.
+ * workload_counts.h. They have no domain names.
  */
 #pragma once
 

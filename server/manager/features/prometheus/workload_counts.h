@@ -2,7 +2,7 @@
  * Counts each service's tasks and each zone's workers, for /metrics. Every manager counts in its
  * own tables, so the figures are available even without a leader.
  *
- * Anyone may request /metrics, and a count reads all services. So the text is cached for up to a
+ * /metrics may be requested often, and a count reads all services. So the text is cached for up to a
  * minute while the tables are unchanged, and while they change, counting takes at most a twentieth
  * of the time.
  */
