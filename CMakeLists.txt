@@ -125,7 +125,7 @@ layer(net server/net system proto PkgConfig::UV PkgConfig::NGHTTP2 PkgConfig::TL
 layer(machine_checks server/machine_checks net system proto)
 layer(manager "server/manager;server/consensus;server/services/*/manager" machine_checks net encryption system scheduler api policy storage proto PkgConfig::UV raft PkgConfig::MICROHTTPD PkgConfig::GNUTLS PkgConfig::LDNS PkgConfig::ZLIB)
 layer(worker "server/worker;server/migrations/worker" machine_checks net encryption system env proto PkgConfig::UV PkgConfig::MICROHTTPD PkgConfig::JANSSON PkgConfig::LDNS PkgConfig::ARCHIVE PkgConfig::ZLIB PkgConfig::ZSTD PkgConfig::MNL)
-layer(cli server/cli net system api storage proto PkgConfig::UV PkgConfig::ARCHIVE)
+layer(cli server/cli net encryption system api storage proto PkgConfig::UV PkgConfig::ARCHIVE)
 target_compile_options(cli PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>) # It waits for managers; -O2 takes twice as long to compile.
 layer(lab "server/lab;server/migrations/lab" worker cli net system proto PkgConfig::UV PkgConfig::MICROHTTPD)
 include(deploy/cmake/console.cmake)

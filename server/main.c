@@ -77,6 +77,7 @@ static const struct cli_command commands[] = {
     {"audit", "[--user NAME]", "show who changed what, from where, and the result", audit_main},
     {"backup", "[verify] FILE", "save the cluster's state to a file, or verify one", backup_main},
     {"backups", NULL, "list scheduled backups", backup_list_main},
+    {"recovery-key", "FILE", "save the key that encrypts backups to a file", recovery_key_main},
     {"restore", "FILE DIR", "restore a manager's directory from a backup", restore_main},
     {"shim", NULL, NULL, shim_main},
     {"task", NULL, NULL, task_main},

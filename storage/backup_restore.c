@@ -23,8 +23,8 @@ enum { JOURNAL_BYTES = 4 << 20 };
 
 struct restore {
     const char *dir;
-    struct bytes secret;
-    struct disk_key *key; /* Set if the backup is encrypted. */
+    struct bytes secret, dir_secret;
+    struct disk_key *key; /* Set if the directory is encrypted. */
     backup_prepare *prepare;
     const void *context;
     int dir_fd;   /* Locked. */
@@ -142,7 +142,9 @@ static int build(struct restore *restore, int fd, struct backup_report *report)
 
     if (mkdir(restore->incoming, 0700) < 0)
         return err_new(-errno);
-    r = report->sealed ? disk_key_create(restore->dir, restore->secret, NULL, &restore->key) : 0;
+    r = restore->dir_secret.len > 0
+            ? disk_key_create(restore->dir, restore->dir_secret, NULL, &restore->key)
+            : 0;
     if (r == 0)
         r = snapshot_writer_open(restore->incoming, MAP_BYTES, true,
                                  restore->key ? restore->key->keys : NULL, &restore->writer);
@@ -184,12 +186,13 @@ static int restore_in(struct restore *restore, int fd, struct backup_report *rep
     return r == -EEXIST ? BACKUP_EXISTS : r < 0 ? err_up(r) : r;
 }
 
-int backup_restore(int fd, const char *dir, struct bytes secret, backup_prepare *prepare,
-                   const void *context, struct backup_report *out)
+int backup_restore(int fd, const char *dir, struct bytes secret, struct bytes dir_secret,
+                   backup_prepare *prepare, const void *context, struct backup_report *out)
 {
     struct restore restore = {
         .dir = dir,
         .secret = secret,
+        .dir_secret = dir_secret,
         .prepare = prepare,
         .context = context,
         .dir_fd = -1,
@@ -201,7 +204,7 @@ int backup_restore(int fd, const char *dir, struct bytes secret, backup_prepare 
     *out = (struct backup_report){0};
     r = r < 0 ? err_new(r) : backup_verify(fd, secret, out);
     if (r == 0 && out->sealed && secret.len == 0) {
-        out->problem = mem_string("it is encrypted: its key is needed (--disk-key FILE)");
+        out->problem = mem_string("it is encrypted: its key is needed (--recovery-key FILE)");
         r = BACKUP_BAD;
     }
     if (r == 0)

@@ -41,9 +41,10 @@ static bool is_one_of(const char *words, const char *const *commands)
 static const struct buffer *flags_for(const char *words)
 {
     static const char *const of_cluster[] = {
-        "addresses", "audit", "backup", "backups",  "compose",  "cost",    "doctor",   "events",
-        "exec",      "keys",  "logs",   "machines", "managers", "run",     "services", "settings",
-        "status",    "token", "top",    "version",  "volumes",  "workers", "zone",     NULL};
+        "addresses", "audit",    "backup",   "backups", "compose",  "cost",     "doctor",
+        "events",    "exec",     "keys",     "logs",    "machines", "managers", "recovery-key",
+        "run",       "services", "settings", "status",  "token",    "top",      "version",
+        "volumes",   "workers",  "zone",     NULL};
     static const char *const of_own_lab[] = {"lab drive", "lab explore", "lab run", NULL};
 
     if (strstr(words, " --dir ") || strstr(words, " --endpoint ") || strstr(words, " --config ") ||

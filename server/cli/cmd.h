@@ -51,6 +51,8 @@ int audit_main(int argc, char **argv);
 int backup_main(int argc, char **argv);
 /* `cais backups`: list the scheduled backups. */
 int backup_list_main(int argc, char **argv);
+/* `cais recovery-key FILE`: save the key of the backups. */
+int recovery_key_main(int argc, char **argv);
 
 /* `cais restore FILE DIR`: create a manager's directory from a backup. */
 int settings_main(int argc, char **argv);

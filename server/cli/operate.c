@@ -49,10 +49,10 @@ static size_t add_flags(unsigned flags, struct operate *operate, struct flag *ou
                                      "Allow only describing and listing, with no access to secrets",
                                      FLAG_AT(&operate->read_only), .letter = 'r'};
     if (flags & OPERATE_DISK_KEY)
-        out[count++] = (struct flag){
-            "disk-key", "FILE",
-            "Encrypt it with the key or passphrase in this file [same as the manager]",
-            FLAG_AT(&operate->disk_key), .letter = 'k'};
+        out[count++] =
+            (struct flag){"disk-key", "FILE",
+                          "Encrypt it with the key or passphrase in this file [the recovery key]",
+                          FLAG_AT(&operate->disk_key), .letter = 'k'};
     if (flags & OPERATE_STALE)
         out[count++] = (struct flag){"stale", NULL,
                                      "Use this manager's own state, which works without a majority",

@@ -4,13 +4,8 @@
 
 void disk_options_check(const struct argp_state *state, const struct disk_options *options)
 {
-    bool has_key = options->key || options->command;
-
     if (options->key && options->command)
         settings_error(state, "--disk-key and --disk-key-command cannot be used together");
-    if (!has_key && (options->old_key || options->decrypt))
-        settings_error(state, "--%s requires --disk-key or --disk-key-command",
-                       options->decrypt ? "decipher" : "old-disk-key");
     if (options->old_key && options->decrypt)
         settings_error(state, "--old-disk-key and --decipher cannot be used together");
 }

@@ -5,6 +5,8 @@
 
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/encryption/own_key.h"
+#include "server/system/directory_lock.h"
 #include "server/system/disk_secret.h"
 #include "server/system/log.h"
 
@@ -46,21 +48,49 @@ static char *open_former(struct encryption *encryption)
                       disk_key_open(encryption->dir, buffer_bytes(&old), &encryption->former));
 }
 
-char *encryption_unlock(struct encryption *encryption)
+/* Without an operator's key, or with a new one, the node's own key opens the directory. */
+static char *open_with_own_key(struct encryption *encryption, struct buffer *secret,
+                               struct disk_key **out)
 {
-    const struct disk_options *options = &encryption->options;
-    char *problem;
+    char *problem = own_key_read(encryption->dir, secret);
     int r;
 
-    if (!options->key && !options->command)
-        return NULL;
-    problem = disk_secret_read(options->key, options->command, &encryption->secret);
+    if (problem)
+        return problem;
+    r = disk_key_open(encryption->dir, buffer_bytes(secret), out);
+    encryption->had_own_key = r == 0;
+    return open_error(encryption, r);
+}
+
+static char *open_with_operators_key(struct encryption *encryption)
+{
+    const struct disk_options *options = &encryption->options;
+    scope(disk_secret_fini) struct buffer own = {0};
+    char *problem = disk_secret_read(options->key, options->command, &encryption->secret);
+    int r;
+
     if (problem)
         return problem;
     r = disk_key_open(encryption->dir, buffer_bytes(&encryption->secret), &encryption->key);
     if (r == DISK_KEY_REFUSED && options->old_key)
         return open_former(encryption);
+    if (r == DISK_KEY_REFUSED && own_key_exists(encryption->dir) && !options->decrypt)
+        return open_with_own_key(encryption, &own, &encryption->former);
     return open_error(encryption, r);
+}
+
+char *encryption_unlock(struct encryption *encryption)
+{
+    char *problem = NULL;
+
+    if (disk_options_have_key(&encryption->options))
+        return open_with_operators_key(encryption);
+    if (disk_key_exists(encryption->dir) && own_key_exists(encryption->dir))
+        problem = open_with_own_key(encryption, &encryption->secret, &encryption->key);
+    if (encryption->key || !encryption->options.old_key)
+        return problem;
+    free(problem);
+    return open_former(encryption);
 }
 
 struct keyring *encryption_keys(const struct encryption *encryption)
@@ -143,12 +173,78 @@ static int decrypt_all(struct encryption *encryption, const struct env *env,
     return err_up(r);
 }
 
+/* A manager and a worker in one directory would overwrite each other's key. */
+static bool is_shared(const char *dir)
+{
+    return directory_has(dir, "state") && directory_has(dir, "db/data.mdb");
+}
+
+int encryption_erase(const char *dir)
+{
+    int r = is_shared(dir) ? 0 : own_key_erase(dir);
+
+    return err_up(r < 0 || is_shared(dir) ? r : disk_key_remove(dir));
+}
+
+static int provide_own_key(struct encryption *encryption)
+{
+    const bool is_set_up = encryption->options.is_set_up;
+    int r;
+
+    if (encryption->key)
+        return is_set_up ? err_up(own_key_adopt(encryption->dir, buffer_bytes(&encryption->secret)))
+                         : 0;
+    disk_secret_fini(&encryption->secret);
+    r = own_key_generate(&encryption->secret);
+    return err_up(
+        r < 0 ? r : own_key_save(encryption->dir, is_set_up, buffer_bytes(&encryption->secret)));
+}
+
+/* Nobody asked for this start to encrypt the directory, so a full disk does not prevent it. */
+static int encrypt_with_own_key(struct encryption *encryption, const struct env *env,
+                                const struct encryption_parts *parts)
+{
+    int r = provide_own_key(encryption);
+
+    if (r == 0)
+        r = encrypt_all(encryption, env, parts);
+    if (r != -ENOSPC || env_keys(env))
+        return err_up(r);
+    log_warning("disk.unencrypted dir=\"%s\" error=\"%s\"", encryption->dir, strerror(-r));
+    disk_key_free(steal(encryption->key));
+    return 0;
+}
+
+/* The node's own key opens nothing once the operator's is in disk.key. */
+static int encrypt_with_operators_key(struct encryption *encryption, const struct env *env,
+                                      const struct encryption_parts *parts)
+{
+    int r = create_key(encryption);
+
+    if (r == 0 && encryption->had_own_key)
+        r = own_key_erase(encryption->dir);
+    return err_up(r < 0 ? r : encrypt_all(encryption, env, parts));
+}
+
+static int convert(struct encryption *encryption, const struct env *env,
+                   const struct encryption_parts *parts)
+{
+    const struct disk_options *options = &encryption->options;
+    const bool is_due = parts->is_due && !is_shared(encryption->dir);
+    int r;
+
+    if (!options->decrypt && disk_options_have_key(options))
+        return err_up(encrypt_with_operators_key(encryption, env, parts));
+    if (!options->decrypt && (is_due || encryption_keys(encryption)))
+        return err_up(encrypt_with_own_key(encryption, env, parts));
+    r = decrypt_all(encryption, env, parts);
+    return err_up(r == 0 && encryption->had_own_key ? own_key_erase(encryption->dir) : r);
+}
+
 int encryption_apply(struct encryption *encryption, const struct env *env,
                      const struct encryption_parts *parts)
 {
-    int r = disk_options_want_encryption(&encryption->options)
-                ? encrypt_all(encryption, env, parts)
-                : decrypt_all(encryption, env, parts);
+    int r = convert(encryption, env, parts);
 
     if (r == 0) /* Otherwise the state is still read with it. */
         disk_key_free(steal(encryption->former));

@@ -1,7 +1,7 @@
 /*
- * Encryption at rest: a manager's or worker's directory is encrypted or plain, according to its
- * flags. It is unlocked before anything is touched, and converted to the requested form before the
- * program starts. Conversion rewrites the state, so that no file retains the old content
+ * Encryption at rest: a manager's or worker's directory is encrypted with the operator's key, or
+ * else with the node's own (own_key.h). It is unlocked before anything is touched, and converted
+ * before the program starts. Conversion rewrites the state, so that no file retains the old content
  * (docs/dev/decisions/0070).
  */
 #pragma once
@@ -18,11 +18,12 @@ struct encryption {
     struct disk_options options;
     struct disk_key *key;    /* NULL if nothing is encrypted. */
     struct disk_key *former; /* The previous key during a key change, until encryption_apply(). */
-    struct buffer secret;    /* The operator's secret, until encryption_apply(). */
+    struct buffer secret; /* The operator's secret or the node's own, until encryption_apply(). */
+    bool had_own_key;     /* The node's own key has opened `key` or `former`. */
 };
 
-/* Read the operator's key and use it to open the directory's key, if there is one. Return NULL, or
- * an error message that the caller frees. Changes nothing on disk. The first three fields must be
+/* Read the secret and use it to open the directory's key, if there is one. Return NULL, or an
+ * error message that the caller frees. Changes nothing on disk. The first three fields must be
  * set. */
 char *encryption_unlock(struct encryption *encryption);
 
@@ -43,12 +44,32 @@ struct encryption_parts {
      * form are left alone. NULL if there are no such files. */
     int (*write_files)(void *context, struct keyring *from, struct keyring *to);
     void *context;
+
+    /* Encrypt a plain directory even without an operator's key. False while the previous release,
+     * which knows no own keys, may still have to open it. */
+    bool is_due;
 };
 
 /* Convert the directory to what the flags request. `env` is the state. An interrupted conversion
  * resumes at the next start. After any failure, everything can still be read with the same key. */
 int encryption_apply(struct encryption *encryption, const struct env *env,
                      const struct encryption_parts *parts);
+
+/* Return whether the directory is encrypted. Call after encryption_apply(). */
+static inline bool encryption_is_on(const struct encryption *encryption)
+{
+    return encryption->key && !encryption->options.decrypt;
+}
+
+/* Return whether the operator's key encrypts it. */
+static inline bool encryption_is_operators(const struct encryption *encryption)
+{
+    return encryption_is_on(encryption) && disk_options_have_key(&encryption->options);
+}
+
+/* Erase the keys of a directory that is no longer needed, which leaves its encrypted files
+ * unreadable. */
+int encryption_erase(const char *dir);
 
 enum encryption_change {
     ENCRYPTION_CHANGED,
@@ -66,3 +87,8 @@ enum encryption_change encryption_change(struct encryption *encryption, int stop
 
 /* Call after freeing the environment. */
 void encryption_fini(struct encryption *encryption);
+
+static inline void encryption_fini_scoped(struct encryption *encryption)
+{
+    encryption_fini(encryption);
+}

@@ -92,15 +92,20 @@ void inspect_report_flag(Operator__Inspection *inspection, const char *role, con
 }
 
 void inspect_production(Operator__Inspection *inspection, const char *role, bool is_encrypted,
-                        bool allows_faults)
+                        bool has_key_inside, bool allows_faults)
 {
-    scope(text_free) char *encrypt = mem_format(
-        "Run `cais setup %s --disk-key FILE` on its machine (docs/reference/security.md).", role);
-    const struct finding_kind plain = {SEVERITY_RISK, "encryption", encrypt};
+    static const struct finding_kind plain = {
+        SEVERITY_RISK, "encryption",
+        "Finish any upgrade, and restart it without --decipher (docs/reference/security.md)."};
+    static const struct finding_kind exposed = {
+        SEVERITY_RISK, "encryption", "Start it with --disk-key (docs/reference/security.md)."};
 
     inspection_production(inspection);
     if (!is_encrypted)
         inspection_add_production(inspection, &plain, NULL, "its directory is not encrypted");
+    if (has_key_inside)
+        inspection_add_production(inspection, &exposed, NULL,
+                                  "its directory contains the key that encrypts it");
     if (allows_faults)
         inspect_report_flag(inspection, role, "faults", "fault-injection",
                             "experiments may inject faults into it");

@@ -30,4 +30,4 @@ void inspect_report_flag(Operator__Inspection *inspection, const char *role, con
 
 /* Make the checks for production that managers and workers share. */
 void inspect_production(Operator__Inspection *inspection, const char *role, bool is_encrypted,
-                        bool allows_faults);
+                        bool has_key_inside, bool allows_faults);

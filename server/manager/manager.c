@@ -8,11 +8,14 @@
 #include <string.h>
 #include <uv.h>
 
+#include "proto/level/level.h"
+#include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/consensus/core/core.h"
 #include "server/consensus/core/fatal_note.h"
+#include "server/consensus/core/visibility.h"
 #include "server/consensus/members/peer_mailbox.h"
 #include "server/encryption/encryption.h"
 #include "server/encryption/key_change.h"
@@ -38,15 +41,18 @@
 #include "server/manager/manager_options.h"
 #include "server/manager/manager_store.h"
 #include "server/manager/outsiders.h"
+#include "server/manager/removal.h"
 #include "server/manager/restart.h"
 #include "server/manager/retire.h"
 #include "server/manager/settings/sync.h"
 #include "server/manager/start_problem.h"
 #include "server/manager/startup.h"
 #include "server/manager/transport.h"
+#include "server/migrations/state/levels.h"
 #include "server/system/descriptors.h"
 #include "server/system/directory_lock.h"
 #include "server/system/log.h"
+#include "server/system/settings.h"
 #include "server/system/systemd.h"
 #include "storage/rewrite.h"
 
@@ -121,6 +127,25 @@ static void on_key_changed(void *context)
         log_warning("disk.unrenewed dir=\"%s\" error=\"%s\"", manager->store.dir, strerror(-r));
 }
 
+/* A new manager does not know its cluster's level yet. A state that this program cannot read is
+ * left as it is. */
+static bool is_encryption_due(const struct manager *manager)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    State__Settings *settings = NULL;
+    bool is_due;
+    int r = read_stale(manager->store.env, &txn);
+
+    if (r == 0)
+        r = table_settings(txn, &settings);
+    if (r != 0)
+        return r > 0 && manager->options.max_level >= LEVEL_ENCRYPTION;
+    is_due = !settings_are_before(settings, LEVEL_ENCRYPTION) &&
+             settings_are_before(settings, levels_known.highest + 1);
+    state__settings__free_unpacked(settings, NULL);
+    return is_due;
+}
+
 static int open_storage(struct manager *manager)
 {
     const struct manager_options *options = &manager->options;
@@ -134,8 +159,9 @@ static int open_storage(struct manager *manager)
     if (r < 0)
         return manager_failed(manager, "open the storage", options->dir, r);
     r = encryption_apply(&manager->encryption, manager->store.env,
-                         &(struct encryption_parts){write_state, write_identity, &manager->store});
-    if (r == 0 && disk_options_want_encryption(&options->disk))
+                         &(struct encryption_parts){write_state, write_identity, &manager->store,
+                                                    is_encryption_due(manager)});
+    if (r == 0 && encryption_is_operators(&manager->encryption))
         r = key_change_open(&manager->loop, &manager->encryption, on_key_changed, manager,
                             &manager->key_change);
     return r < 0 ? manager_failed(manager, "encrypt or decrypt the storage", options->dir, r) : 0;
@@ -146,9 +172,12 @@ static int start_up(struct manager *manager)
 {
     const struct startup_claim how = {bind_listeners, manager, &manager->listeners.source};
     const struct manager_options *options = &manager->options;
-    char *refusal = manager_store_check_dir(options->dir, options->bootstrap || options->join);
+    char *refusal;
     int r;
 
+    if (manager_removal_resume(options->dir))
+        return STARTUP_FAILED;
+    refusal = manager_store_check_dir(options->dir, options->bootstrap || options->join);
     manager->encryption =
         (struct encryption){.program = "manager", .dir = options->dir, .options = options->disk};
     if (!refusal)
@@ -331,6 +360,7 @@ int manager_main(int argc, char **argv)
     int status;
 
     manager_options_parse(argc, argv, &manager->options);
+    manager->options.disk.is_set_up = settings_are_of_setup(argc, argv);
     log_setup(manager->options.name ? manager->options.name : "manager", LOG_INFO);
     proxy_export(&manager->options.proxy,
                  (const char *const[]){manager->options.advertise, manager->options.join}, 2);
@@ -365,6 +395,8 @@ int manager_main(int argc, char **argv)
     fatal_note_close(manager->fatal_note);
     manager_store_close(&manager->store);
     encryption_fini(&manager->encryption);
+    if (manager->transport.is_unneeded)
+        manager_removal_erase(manager->options.dir, manager->startup.self.member.id);
     certificate_close(&manager->certificate);
     startup_fini(&manager->startup);
     settings_sync_free(manager->settings);

@@ -13,6 +13,7 @@
 #include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/consensus/members/inquiries.h"
+#include "server/encryption/own_key.h"
 #include "server/machine_checks/inspect.h"
 #include "server/manager/components/component.h"
 #include "server/manager/features/audit/audit_trail.h"
@@ -240,8 +241,8 @@ static int inspect_own_machine(const struct manager *manager, struct buffer *out
     if (r < 0)
         return err_up(r);
     inspect_machine(inspection, manager->options.dir);
-    inspect_production(inspection, "manager", manager->disk_key != NULL,
-                       manager->options.fault_injection);
+    inspect_production(inspection, "manager", encryption_is_on(&manager->encryption),
+                       own_key_is_inside(manager->options.dir), manager->options.fault_injection);
     inspect_access(manager, inspection);
     if (!serves_only_loopback(manager)) {
         inspect_plain_http(manager, inspection);

@@ -33,7 +33,7 @@ struct manager {
     uv_timer_t linger;
 
     struct encryption encryption;
-    const struct disk_key *disk_key; /* As at startup. NULL if the disk is not encrypted. */
+    const struct disk_key *disk_key; /* As at startup. NULL without an operator's key. */
     struct key_change *key_change;   /* NULL if nothing is encrypted. */
     struct manager_store store;
     struct fatal_note *fatal_note;

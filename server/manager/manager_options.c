@@ -137,6 +137,10 @@ const struct flag manager_flags[] = {
      "the API's address in repository URIs, the same on all managers "
      "[ACCOUNT.dkr.ecr.REGION.amazonaws.com]",
      FIELD(registry_name)},
+    {"registry-encryption", "MODE",
+     "for repositories with an encryptionConfiguration: none refuses them; disks declares that the "
+     "registry's storage is encrypted; lab accepts them without effect [none]",
+     FIELD(registry_encryption)},
     {"oidc-issuers", "URL,...",
      "OpenID Connect issuers whose tokens may assume roles, separated by commas [none]",
      FIELD(oidc_issuers)},
@@ -201,7 +205,7 @@ const struct flag manager_flags[] = {
     {"backup-dir", "DIR", "directory for backups, on a local disk [backups, in --dir]",
      FIELD(backup.dir)},
     {"backup-key", "FILE",
-     "encrypt backups with the key or passphrase in this file [the disk key, if there is one]",
+     "encrypt backups with the key or passphrase in this file [the recovery key]",
      FIELD(backup.key)},
     {"backup-copy", "TARGET",
      "copy each backup to a directory, such as /mnt/nas/cais, or to an rclone remote (SSH, S3 and "
@@ -428,12 +432,16 @@ static char *check_clients(const struct manager_options *options)
     return NULL;
 }
 
+static const char *const encryptions[] = {"none", "disks", "lab", NULL};
+
 static char *check_registry(const struct manager_options *options)
 {
     const char *name = options->registry_name;
 
     if ((options->registry_login || options->registry_authority) && !options->registry)
         return mem_string("--registry-login and --registry-authority need a --registry");
+    if (options->registry_encryption && !text_in_list(options->registry_encryption, encryptions))
+        return mem_string("--registry-encryption must be none, disks or lab");
     if (name && (!*name || strpbrk(name, "/@ ?#\"") || !strpbrk(name, ".:")))
         return mem_format(
             "--registry-name: \"%s\" is not HOST or HOST:PORT; without a port the host "
@@ -473,7 +481,6 @@ static char *check_acme(const struct manager_options *options)
 
 static char *check_rds(const struct manager_options *options)
 {
-    static const char *const encryptions[] = {"none", "disks", "lab", NULL};
     const char *backups = options->rds.backups;
     scope(text_free) char *hidden = backups ? repository_hide(backups) : NULL;
 

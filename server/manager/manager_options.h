@@ -64,6 +64,7 @@ struct manager_options {
     const char *registry_login;
     const char *registry_authority;
     const char *oidc_issuers, *oidc_authority;
+    const char *registry_encryption;
     const char *registry_name; /* HOST[:PORT] at which clients reach this manager's registry. */
 
     /* The upstream object store that S3 requests are forwarded to. */

@@ -251,7 +251,8 @@ int manager_open_servers(struct manager *manager)
     if (r < 0)
         return manager_failed(manager, "load --api-certificate and --api-key",
                               manager->options.certificate, r);
-    manager->disk_key = env_keys(manager->store.env) ? manager->encryption.key : NULL;
+    manager->disk_key =
+        encryption_is_operators(&manager->encryption) ? manager->encryption.key : NULL;
     manager->runner =
         runner_new(CORE_HANDLE(manager->core), manager->store.env, manager->inquiries);
     manager->outsiders = outsiders_new(manager->settings);

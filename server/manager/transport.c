@@ -132,6 +132,7 @@ static void on_goodbye(void *context, uint64_t from, const Peer__Goodbye *goodby
               "from the cluster; to join again, give it an empty directory\"",
               from, goodbye->reason);
     transport->removed = true;
+    transport->is_unneeded = goodbye->is_witnessed;
     uv_stop(transport->core_loop->timer.loop);
 }
 

@@ -25,7 +25,8 @@ struct transport {
     /* The current members; empty until the core reports them. */
     struct member members[LIMIT_MANAGERS];
     size_t member_count;
-    bool removed; /* This manager is no longer a member, and the loop was stopped. */
+    bool removed;     /* This manager is no longer a member, and the loop was stopped. */
+    bool is_unneeded; /* With `removed`: the cluster has everything that this manager has. */
 };
 
 /* Borrows core_loop until transport_close. */

@@ -121,6 +121,14 @@ static size_t count_managers(const char *dir)
     return count;
 }
 
+static bool needs_key_export(const char *dir)
+{
+    scope(text_free) char *problem = NULL;
+    json_auto_t *response = call_manager(dir, "ListBackups", json_object(), &problem);
+
+    return json_is_false(json_object_get(response, "isRecoveryKeyExported"));
+}
+
 void invitation_print(const struct config_file *file)
 {
     scope(text_free) char *api = setup_manager_address(file, "api-port", SETUP_API_PORT);
@@ -140,4 +148,7 @@ void invitation_print(const struct config_file *file)
         "command again for new ones. The console is at\n"
         "https://%s/console; `cais keys create NAME` creates a key to sign in with.\n",
         MANAGER_JOINS, WORKER_JOINS, api);
+    if (needs_key_export(config_file_get(file, "dir")))
+        printf("\nBackups are encrypted. `cais recovery-key FILE` saves their key, which you need "
+               "to\nrestore one on other machines.\n");
 }

@@ -16,6 +16,7 @@
 #include "server/base/number.h"
 #include "server/setup/files.h"
 #include "server/system/program.h"
+#include "server/system/settings.h"
 #include "server/system/spawn.h"
 #include "server/system/systemd.h"
 #include "storage/files/file.h"
@@ -154,7 +155,8 @@ static void find_process(struct node_service *service)
 static int spawn_node(const struct setup_request *request, const char *program, int log, pid_t *out)
 {
     static const char *const environment[] = {
-        "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", NULL};
+        "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", SETTINGS_BY_SETUP "=1",
+        NULL};
     const struct spawn_fd fds[] = {
         {log, STDOUT_FILENO}, {log, STDERR_FILENO}, {SPAWN_DEV_NULL, STDIN_FILENO}};
     const struct spawn spawn = {

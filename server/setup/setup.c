@@ -14,6 +14,8 @@
 #include "server/cli/cli_command.h"
 #include "server/cli/client.h"
 #include "server/cli/reply.h"
+#include "server/encryption/key_folder.h"
+#include "server/encryption/own_key.h"
 #include "server/model/task/task_network.h"
 #include "server/setup/defaults.h"
 #include "server/setup/files.h"
@@ -40,7 +42,7 @@ struct setup {
     bool was_active;
     bool had_dir;
     bool had_content; /* The directory was not empty. */
-    bool was_encrypted;
+    bool had_operators_key;
 };
 
 static char *write_file(const char *path, const char *text)
@@ -192,8 +194,12 @@ static char *clear_dir(const struct setup *setup)
 {
     const char *dir = setup->plan.dir;
     scope(directory_close) DIR *stream = NULL;
-    int r = directory_open(dir, &stream);
+    scope(text_free) char *keys = key_folder_path(dir, KEY_FOLDER_MACHINE);
+    int r = own_key_erase(dir);
 
+    (void)rmdir(keys); /* Unless another node has a key there. */
+    if (r == 0)
+        r = directory_open(dir, &stream);
     for (const char *entry; r == 0 && (entry = directory_read(stream, &r));) {
         scope(text_free) char *path = mem_format("%s/%s", dir, entry);
 
@@ -204,11 +210,16 @@ static char *clear_dir(const struct setup *setup)
     return r < 0 ? mem_format("%s: %s", dir, strerror(-r)) : NULL;
 }
 
-/* Return whether the node has started to encrypt its directory, which from then on cannot be opened
- * without the key. */
+static bool has_operators_key(const char *dir)
+{
+    return disk_key_exists(dir) && !own_key_exists(dir);
+}
+
+/* Return whether the node has encrypted its directory with the operator's key, without which it
+ * cannot be opened from then on. */
 static bool needs_new_key(const struct setup *setup)
 {
-    return !setup->was_encrypted && disk_key_exists(setup->plan.dir);
+    return !setup->had_operators_key && has_operators_key(setup->plan.dir);
 }
 
 static char *restore_file(const struct setup *setup)
@@ -402,7 +413,7 @@ static int execute_plan(struct setup *setup)
     setup->was_active = setup->service.is_active;
     setup->had_dir = access(plan->dir, F_OK) == 0;
     setup->had_content = has_content(plan->dir);
-    setup->was_encrypted = disk_key_exists(plan->dir);
+    setup->had_operators_key = has_operators_key(plan->dir);
     join_wait_block_signals();
     problem = start(setup);
     if (problem)

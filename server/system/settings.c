@@ -17,6 +17,7 @@
 #include "server/base/text.h"
 #include "server/base/typed.h"
 #include "server/system/duration.h"
+#include "server/system/systemd.h"
 #include "storage/files/file.h"
 
 /* The arguments for argp, and the source of each setting. The sources end up in the same array,
@@ -316,6 +317,14 @@ static const char *chosen_file(int argc, char **argv)
             chosen = file;
     }
     return chosen;
+}
+
+bool settings_are_of_setup(int argc, char **argv)
+{
+    const char *file = chosen_file(argc, argv);
+
+    return file && text_starts_with(file, SETTINGS_DIR "/") && role_of(file) &&
+           (systemd_runs_this_process() || getenv(SETTINGS_BY_SETUP));
 }
 
 int settings_choose(const char *file)

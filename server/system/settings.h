@@ -32,6 +32,10 @@ void settings_free(char **argv); /* Accepts NULL. */
  * return NULL. */
 const char *settings_config_at(int argc, char **argv, int *at);
 
+/* Return whether this node has a file of `cais setup`, and was started by it or by systemd. A
+ * container may have a file of that name too, but its /etc does not last. */
+bool settings_are_of_setup(int argc, char **argv);
+
 /* Use this file in all later calls to settings_arguments(), including in child processes. Prints an
  * error if it cannot be read. */
 int settings_choose(const char *file);
@@ -91,4 +95,5 @@ void settings_error(const struct argp_state *state, const char *format, ...)
 /* Used by the systemd units and `cais setup`. */
 #define SETTINGS_MANAGER_FILE SETTINGS_DIR "/manager.conf"
 #define SETTINGS_WORKER_FILE  SETTINGS_DIR "/worker.conf"
+#define SETTINGS_BY_SETUP     "CAIS_BY_SETUP" /* Set for a node that it starts without systemd. */
 #define SETTINGS_VARIABLE     "CAIS_CONFIG"

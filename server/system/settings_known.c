@@ -24,6 +24,7 @@ extern const struct settings_table *const tables_end[] __asm__("__stop_settings"
 /* Other CAIS_* variables, used by tasks, the lab and the project's tests. */
 static const char *const variables[] = {
     "CAIS_BROWSER_TOOLS",
+    SETTINGS_BY_SETUP,
     "CAIS_CLOCK_AHEAD_S",
     "CAIS_CONTAINER",
     "CAIS_HISTORIES",

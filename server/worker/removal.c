@@ -4,6 +4,7 @@
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/encryption/encryption.h"
 #include "server/system/directory_lock.h"
 #include "server/system/log.h"
 #include "server/worker/balancer/balancer.h"
@@ -43,6 +44,8 @@ void removal_erase(const char *dir)
     log_failure("memory", private_files_clear(dir));
     log_failure("network", network_leave(dir)); /* The overlay's device has a key. */
     /* Without the mark, only the worker's id keeps it out of the cluster. */
-    if (removal_is_marked(dir))
-        log_failure("database", env_remove(database));
+    if (!removal_is_marked(dir))
+        return;
+    log_failure("key", encryption_erase(dir));
+    log_failure("database", env_remove(database));
 }

@@ -232,7 +232,7 @@ static void open_metadata(struct worker *worker, uv_loop_t *loop,
 
 static bool encrypts(const struct worker_config *config)
 {
-    return config->encryption && disk_options_want_encryption(&config->encryption->options);
+    return config->encryption && encryption_is_on(config->encryption);
 }
 
 static int open_runtime(struct worker *worker, uv_loop_t *loop, const struct worker_config *config)
@@ -348,7 +348,7 @@ static int open_parts(struct worker *worker, uv_loop_t *loop, const struct worke
         r = set_up_private_files(worker, config);
     if (r == 0)
         r = worker_directory_upgrade(config->dir);
-    if (r == 0 && encrypts(config))
+    if (r == 0 && config->encryption && encryption_is_operators(config->encryption))
         r = key_change_open(loop, config->encryption, NULL, NULL, &worker->key_change);
     if (r == 0)
         r = open_enrolment(worker, config);

@@ -17,6 +17,7 @@
 #include "server/system/descriptors.h"
 #include "server/system/directory_lock.h"
 #include "server/system/log.h"
+#include "server/system/settings.h"
 #include "server/system/systemd.h"
 #include "server/worker/check.h"
 #include "server/worker/network/network.h"
@@ -263,6 +264,7 @@ int worker_main(int argc, char **argv)
     if (check_is_requested(argc, argv))
         return check_main(argc, argv);
     worker_options_parse(argc, argv, &options);
+    options.disk.is_set_up = settings_are_of_setup(argc, argv);
     log_setup(options.name, LOG_INFO);
     if (options.dropped_attributes.len > 0)
         log_error("worker.attributes_dropped names=%s limit=%u",

@@ -1,7 +1,9 @@
 #include "storage/env/disk_key.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -9,6 +11,7 @@
 
 #include "server/base/endian.h"
 #include "server/base/err.h"
+#include "server/base/hex.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "storage/files/directory.h"
@@ -33,6 +36,47 @@ enum {
 static const char magic[8] = {'C', 'A', 'I', 'S', 'D', 'K', 'E', 'Y'};
 static const struct bytes aad = {"disk.key", 8};
 
+int generated_secret_create(int (*fill)(void *out, size_t len),
+                            char out[GENERATED_SECRET_CHARS + 1])
+{
+    uint8_t bits[SEAL_KEY_BYTES];
+    int r = fill(bits, sizeof bits);
+
+    if (r == 0)
+        hex_put(bits, sizeof bits, stpcpy(out, GENERATED_SECRET_PREFIX));
+    explicit_bzero(bits, sizeof bits);
+    return err_up(r);
+}
+
+const char *generated_secret_find(struct bytes text)
+{
+    const size_t prefix = strlen(GENERATED_SECRET_PREFIX);
+    const char *start, *end;
+
+    if (text.len < GENERATED_SECRET_CHARS)
+        return NULL;
+    start = memmem(text.base, text.len, GENERATED_SECRET_PREFIX, prefix);
+    end = (const char *)text.base + text.len;
+    if (!start || end - start < GENERATED_SECRET_CHARS)
+        return NULL;
+    for (size_t i = prefix; i < GENERATED_SECRET_CHARS; i++)
+        if (!isxdigit((unsigned char)start[i]))
+            return NULL;
+    return start;
+}
+
+static void derive(struct bytes secret, const uint8_t *salt, uint8_t out[SEAL_KEY_BYTES])
+{
+    const char *generated = generated_secret_find(secret);
+
+    if (generated)
+        must_do(HMAC(EVP_sha256(), generated, GENERATED_SECRET_CHARS, salt, DISK_SALT_BYTES, out,
+                     NULL) != NULL);
+    else
+        must_do(EVP_PBE_scrypt(secret.base, secret.len, salt, DISK_SALT_BYTES, SCRYPT_N, SCRYPT_R,
+                               SCRYPT_P, SCRYPT_MEMORY, out, SEAL_KEY_BYTES) == 1);
+}
+
 struct disk_kek *disk_kek_new(struct bytes secret, const uint8_t *salt)
 {
     struct disk_kek *kek = mem_new(struct disk_kek);
@@ -42,8 +86,7 @@ struct disk_kek *disk_kek_new(struct bytes secret, const uint8_t *salt)
         memcpy(kek->salt, salt, DISK_SALT_BYTES);
     else
         must_do(getrandom(kek->salt, DISK_SALT_BYTES, 0) == DISK_SALT_BYTES);
-    must_do(EVP_PBE_scrypt(secret.base, secret.len, kek->salt, DISK_SALT_BYTES, SCRYPT_N, SCRYPT_R,
-                           SCRYPT_P, SCRYPT_MEMORY, key, sizeof key) == 1);
+    derive(secret, kek->salt, key);
     kek->keys = keyring_new();
     keyring_add(kek->keys, 0, key);
     explicit_bzero(key, sizeof key);

@@ -3,8 +3,9 @@
  * encrypted with the operator's secret: a passphrase, or whatever else a key file holds.
  *
  * The secret is stretched with scrypt (a tenth of a second and 32 MiB), so that a passphrase cannot
- * be guessed quickly. The result, with the file's salt, is the key-encryption key (KEK). It
- * encrypts the directory's key and backups; the directory's key encrypts everything else.
+ * be guessed quickly; one that Cais has generated needs no stretching. The result, with the file's
+ * salt, is the key-encryption key (KEK). It encrypts the directory's key and backups; the
+ * directory's key encrypts everything else.
  *
  * disk.key: `CAISDKEY`, format u32 (1), salt (16 bytes), and then sealed (storage/env/seal.h,
  * associated data `disk.key`) each key's number u16 and 32 bytes. Integers are big-endian.
@@ -14,6 +15,18 @@
 #include "storage/env/seal.h"
 
 enum { DISK_SALT_BYTES = 16 };
+
+/* A generated secret is this prefix and 256 random bits in hex. */
+#define GENERATED_SECRET_PREFIX "CAIS1-key-"
+enum { GENERATED_SECRET_CHARS = sizeof GENERATED_SECRET_PREFIX - 1 + (size_t)2 * SEAL_KEY_BYTES };
+
+/* Generate a secret with `fill`, which returns 0 or an -errno that is passed up. */
+int generated_secret_create(int (*fill)(void *out, size_t len),
+                            char out[GENERATED_SECRET_CHARS + 1]);
+
+/* Return the start of the generated secret in `text`, or NULL. Whatever surrounds it is ignored,
+ * such as the spaces and line ends that pasting adds. */
+const char *generated_secret_find(struct bytes text);
 
 enum disk_key_outcome {
     DISK_KEY_ABSENT = 1, /* The file does not exist, so nothing here is encrypted. */

@@ -77,6 +77,7 @@ def start_ms(managers: clusters.Managers) -> float:
 
 def backup_ms(managers: clusters.Managers) -> float:
     file: pathlib.Path = managers.path / "now.backup"
+    managers.export_recovery_key()
     began = time.monotonic()
     common.run([harness.CAIS, "backup", file, "--dir", managers.path / "m1"], timeout=300)
     took = ms_since(began)

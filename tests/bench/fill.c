@@ -20,6 +20,7 @@
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/encryption/own_key.h"
 #include "server/services/sqs/api/bounds.h"
 #include "storage/log.h"
 
@@ -297,8 +298,15 @@ static void fill_messages(struct fill *fill, uint64_t count)
 
 static void open_state(struct fill *fill, const char *dir)
 {
-    int r = env_open(dir, MAP_BYTES, table_names, TABLE_COUNT, &fill->env);
+    static struct disk_key *key; /* Outlives the environment. */
+    scope(text_free) char *manager_dir = mem_format("%s/..", dir);
+    scope(text_free) char *problem = own_key_open(manager_dir, &key);
+    int r;
 
+    if (problem)
+        die(problem, -ENOKEY);
+    r = env_open_sealed(dir, MAP_BYTES, table_names, TABLE_COUNT, key ? key->keys : NULL,
+                        &fill->env);
     if (r == 0)
         r = env_write(fill->env, &fill->txn);
     if (r == 0)

@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 
@@ -49,6 +50,18 @@ class Managers:
                               env=harness.environment_for(program))
         assert not check or done.returncode == 0, f"{words}: {done.stdout}{done.stderr}"
         return done.stdout
+
+    def export_recovery_key(self, name="m1"):
+        """Return the file of the key, without which no backup leaves the cluster."""
+        self.run_cais(name, "recovery-key", self.path / "recovery.key")
+        return self.path / "recovery.key"
+
+    def back_up(self, name, file):
+        """Make a backup, which `cais restore` then opens with the manager's copy of the key."""
+        key = self.export_recovery_key(name).read_text().strip()
+        harness.wait_until("the manager has stored the key",
+                           lambda: any(each.read_text() == key for each in self.path.glob(".cais-keys/recovery-*")))
+        return self.run_cais(name, "backup", file)
 
     def three(self):
         """Start m1, m2 and m3 as voters, with m1 as the leader."""
@@ -125,6 +138,8 @@ class Managers:
             self.kill(name)
         for name in list(self.workers):
             self.kill_worker(name)
+        for memory in self.path.glob("*/memory"):  # A killed worker leaves its tmpfs directory.
+            shutil.rmtree(memory.resolve(), ignore_errors=True)
 
     close = end
 

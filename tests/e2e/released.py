@@ -115,8 +115,9 @@ class State(managers.Managers):
         self.leader()
 
     def open_backup(self, *more, name="k1.backup"):
+        key = self.disk_key or [word for file in self.source.glob("recovery.key") for word in ("--recovery-key", file)]
         for words in (("backup", "verify", self.source / name), ("restore", self.source / name, self.path / "m1", "--resume-copies")):
-            done = harness.Lab.run_cais(*words, *self.disk_key)
+            done = harness.Lab.run_cais(*words, *key)
             assert done.returncode == 0, done.stderr
         self.differences.append(TOOLS / "not-in-backups.txt")
         self.bootstrap("m1", "a", *more)

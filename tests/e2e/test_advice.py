@@ -140,6 +140,8 @@ def test_a_backup_that_is_due(terminal, tmp_path):
     terminal.cais("settings set 'backup-schedule=cron(0 0 29 2 ? *)'", succeeds=True)
     terminal.watch("doctor")
     terminal.follow("See `cais backups`")
+    terminal.follow("Run `cais recovery-key FILE`, and keep", FILE=tmp_path / "recovery.key")
+    terminal.watch("doctor")
     terminal.follow("`cais backup FILE` saves", FILE=tmp_path / "now.backup")
     terminal.run(f"cais backup verify {tmp_path}/now.backup")
 

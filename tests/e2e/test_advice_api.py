@@ -346,3 +346,10 @@ def test_a_certificate_that_is_not_issued(cluster, terminal):
     terminal.watch("doctor")
     shown = terminal.follow("was requested, `aws acm describe-certificate --certificate-arn %s`")
     assert json.loads(shown)["Certificate"]["Status"] == "PENDING_VALIDATION"
+
+
+def test_a_repository_that_is_to_be_encrypted(cluster):
+    again = refuse(cluster.terminal, lambda: cluster.aws("ecr").create_repository(
+        repositoryName="web", encryptionConfiguration={"encryptionType": "AES256"}))
+    cluster.terminal.follow("run `cais settings set registry-encryption=disks`.")
+    assert again()["repository"]["encryptionConfiguration"] == {"encryptionType": "AES256"}

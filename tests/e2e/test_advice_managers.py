@@ -67,12 +67,15 @@ def test_a_crash(cluster):
 
 def test_a_damaged_manager_is_restored_or_another_is_recovered(bare, tmp_path):
     terminal = bare.terminal
+    bare.more += ["--decipher"]  # For damage().
     bare.bootstrap()
     bare.join("m2", "b")
     bare.wait_roles({"m1": "voter", "m2": "voter"})
     harness.client(terminal.endpoint).create_cluster(clusterName="precious")
     wait_until("both have it", lambda: not harness.absent_clusters(bare.client("m2", stale=True), ["precious"]))
-    terminal.cais(f"backup {tmp_path}/saved", succeeds=True)
+    terminal.cais(f"backup {tmp_path}/saved", succeeds=False)
+    terminal.follow("Run `cais recovery-key FILE` first, or", FILE=tmp_path / "recovery.key")
+    bare.back_up("m1", tmp_path / "saved")
     for name in ("m1", "m2"):
         bare.stop(name)
     damage(bare, "m1", b"precious")
@@ -100,6 +103,7 @@ def test_a_damaged_manager_is_restored_or_another_is_recovered(bare, tmp_path):
 
 def test_a_scheduled_backup_of_a_damaged_state(cluster):
     cluster.aws("ssm").put_parameter(Name="precious", Value="x", Type="String")
+    cluster.more += ["--decipher"]  # For damage().
     restarted(cluster).start()  # This commits the record.
     damage(cluster, "m1", b"precious")
     cluster.run_cais("m1", "settings", "set", "backup-schedule=10s")

@@ -56,7 +56,7 @@ def cluster(tmp_path):
 def test_a_restored_manager_starts(cluster):
     cluster.begin()
     cluster.ecs.create_cluster(clusterName="saved")
-    cluster.run_cais("m1", "backup", cluster.path / "monday.backup")
+    cluster.back_up("m1", cluster.path / "monday.backup")
     cluster.stop("m1")
     terminal = advice.Terminal(cwd=cluster.path)
     terminal.type(f"cais restore monday.backup {cluster.path}/m2", succeeds=True)
@@ -352,8 +352,9 @@ def test_a_manager_behind_a_firewall_joins_by_ipv6(tmp_path):
 
 def test_a_restored_manager_is_set_up_in_its_directory(tmp_path):
     with installed(tmp_path, "a") as (_, a):
-        a.run("cais setup manager && cais keys create ann && cais backup /run/monday.backup && cais keys create bob && cais setup stop manager")
-        a.type("cais restore /run/monday.backup /var/lib/cais/restored", succeeds=True)
+        a.run("cais setup manager && cais keys create ann && cais recovery-key /run/key && cais backup /run/monday.backup")
+        a.run("cais keys create bob && cais setup stop manager")
+        a.type("cais restore /run/monday.backup /var/lib/cais/restored --recovery-key /run/key", succeeds=True)
         refusal = a.follow("there with `cais setup manager --force", succeeds=False)
         a.run("mv -T {} {}".format(*re.search(r"its state in (\S+): .* move that directory to (\S+) first", refusal).groups()))
         a.follow("there with `cais setup manager --force")

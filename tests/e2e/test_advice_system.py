@@ -151,7 +151,10 @@ def start_manager(site, b, terminal, *flags):
 def test_copies_of_backups_need_rclone(site, b, on_b):
     b.remove("rclone")
     (site.path / "rclone.conf").write_text("[far]\ntype = local\n")
-    again = start_manager(site, b, on_b, "--backup-schedule", "1s", "--backup-copy", f"far:{site.path}/far",
+    (site.path / "backup.key").touch(mode=0o600)
+    (site.path / "backup.key").write_text("a passphrase for the backups\n")
+    again = start_manager(site, b, on_b, "--backup-schedule", "1s", "--backup-key", site.path / "backup.key",
+                          "--backup-copy", f"far:{site.path}/far",
                           "--backup-rclone-config", site.path / "rclone.conf")
     on_b.follow("rclone: apt install rclone")
     again()

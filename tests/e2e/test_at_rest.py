@@ -1,10 +1,13 @@
-"""Encryption at rest is enabled, rekeyed and disabled in a serving cluster. While it is on, no file has a plaintext secret."""
+"""Directories and backups are encrypted with no option, or with the operator's keys. No file has a plaintext secret."""
+import json
+import shutil
 import signal
 import subprocess
 import threading
 
 import pytest
 
+import advice
 import harness
 import managers
 
@@ -106,8 +109,9 @@ def refused(cluster, name, *more):
 
 def test_on_changed_and_off_while_it_serves(cluster, keys, tmp_path):
     first, second = keys
-    cluster.more = ["--backup-schedule", "off"]  # A backup taken before the key is set would stay unencrypted.
+    cluster.more = ["--decipher"]
     cluster.three()
+    cluster.more = []
     fill(cluster, cluster.leader())
     texts = [SECRET, PARAMETER, VARIABLE, "PRIVATE KEY", *(line for name in THREE for line in private_keys(cluster, name))]
     assert {text for _, text in found_in(cluster.path, texts)} == set(texts)
@@ -116,10 +120,12 @@ def test_on_changed_and_off_while_it_serves(cluster, keys, tmp_path):
     caller = Caller(cluster)
     caller.start()
     for name in THREE:
+        restart(cluster, name)  # With its own key.
         restart(cluster, name, "--disk-key", first)
         assert cluster.status(name)["enciphered"]
     cluster.client(cluster.leader(), service="secretsmanager").put_secret_value(SecretId="db", SecretString=LATER)
     assert not found_in(cluster.path, [*texts, LATER])
+    assert not list(cluster.path.glob(".cais-keys/disk-*"))
 
     for name in THREE:
         restart(cluster, name, "--disk-key", second, "--old-disk-key", first)
@@ -129,11 +135,11 @@ def test_on_changed_and_off_while_it_serves(cluster, keys, tmp_path):
     harness.wait_until("m3 is up again", lambda: cluster.quiet("m3").get("serves"))
     assert not found_in(cluster.path, [*texts, LATER])
 
-    for name in THREE:
-        restart(cluster, name, "--disk-key", second, "--decipher")
-        restart(cluster, name)
-        assert not cluster.status(name)["enciphered"]
-        assert not (cluster.path / name / "disk.key").exists()
+    restart(cluster, "m1", "--disk-key", second, "--decipher")
+    assert not cluster.status("m1")["enciphered"] and not (cluster.path / "m1" / "disk.key").exists()
+    restart(cluster, "m2", "--old-disk-key", second)
+    restart(cluster, "m2")
+    assert not found_in(cluster.path / "m2", [*texts, LATER])
     caller.end()
     value = cluster.client("m2", service="secretsmanager").get_secret_value(SecretId="db")["SecretString"]
     assert value == LATER
@@ -180,14 +186,15 @@ def test_it_is_encrypted_from_its_first_day(cluster, keys, tmp_path):
     assert not restored.exists()
     checks(0, "Restored", "restore", file, restored, "--disk-key", key)
     assert not found_in(restored, texts)
-    checks(1, "it is encrypted", "storage", "check", restored)
-    checks(0, "intact", "storage", "check", restored, "--disk-key", key)
+    checks(0, "intact", "storage", "check", restored)
     cluster.end()
     cluster.bootstrap("m4", "a")
     harness.wait_until("m4 leads", lambda: cluster.quiet("m4").get("ready"))
     value = cluster.client("m4", service="secretsmanager").get_secret_value(SecretId="db")["SecretString"]
     assert value == SECRET
     assert not found_in(restored, texts)
+    checks(1, "it is encrypted", "storage", "check", restored)
+    checks(0, "intact", "storage", "check", restored, "--disk-key", key)
 
 
 def checks(status, says, *words):
@@ -211,3 +218,86 @@ def test_a_manager_that_cannot_unlock_its_disk_reports_why_and_changes_nothing(c
     (tmp_path / "disk.key").rename(cluster.path / "m1" / "disk.key")
     cluster.start("m1", "--disk-key", key)
     cluster.leader()
+
+
+def backups(cluster, name="m1"):
+    return json.loads(cluster.run_cais(name, "backups", "--json"))
+
+
+def test_no_option_is_needed_and_no_backup_leaves_before_its_key(cluster, tmp_path):
+    far, texts = tmp_path / "far", [SECRET, PARAMETER, VARIABLE, "PRIVATE KEY"]
+    far.mkdir()
+    cluster.more = ["--backup-schedule", "1s", "--backup-copy", far]
+    cluster.bootstrap()
+    fill(cluster, cluster.leader())
+    held_back = harness.wait_until("the copy is held back", lambda: backups(cluster).get("copyFailure"))
+    terminal = advice.Terminal(cwd=tmp_path)
+    for words in ("backup now.backup", f"settings set backup-copy={far}"):
+        assert "has not been exported" in terminal.type(f"cais {words} --dir cluster/m1", succeeds=False)
+    assert not list(far.iterdir()) and not (tmp_path / "now.backup").exists()
+
+    terminal.follow("Run `cais recovery-key FILE` first.", FILE="key")
+    terminal.show(held_back["reason"])
+    terminal.follow("exported: run `cais recovery-key FILE`", FILE="key", more="--dir cluster/m1")  # The same file is accepted.
+    copied = harness.wait_until("a backup is copied", lambda: next((each for each in backups(cluster)["backups"] if "copy" in each), None))
+    cluster.stop("m1")
+    assert copied["enciphered"] and not found_in(cluster.path, texts) and not found_in(far, texts)
+
+    # Another machine opens neither the directory nor the backup without a key.
+    other = tmp_path / "other"
+    shutil.copytree(cluster.path / "m1", other / "m1", ignore=shutil.ignore_patterns("*.sock"))
+    checks(1, "is encrypted, and its key disk-", "storage", "check", other / "m1")
+    checks(1, "its key is needed", "restore", max(far.glob("*.backup")), other / "m2")
+    (tmp_path / "pasted").write_text(f"  {(tmp_path / 'key').read_text().strip()} \r\n")
+    checks(0, "Restored", "restore", max(far.glob("*.backup")), other / "m2", "--recovery-key", tmp_path / "pasted")
+    checks(0, VARIABLE, "storage", "check", other / "m2", "--dump")
+    assert not found_in(other, texts)
+
+
+def test_a_removed_manager_erases_its_state_but_one_that_a_recovery_left_out_does_not(cluster):
+    cluster.three()
+    own_key = cluster.path / ".cais-keys" / (cluster.path / "m3/key-name").read_text()
+    cluster.run_cais("m1", "managers", "remove", "m3")
+    assert cluster.wait_end("m3") != 0
+    assert not any(each.exists() for each in (own_key, *(cluster.path / "m3" / name for name in ("state", "disk.key", "identity/key.pem"))))
+    assert "was removed from the cluster" in refused(cluster, "m3", "--bootstrap")
+
+    for name in ("m2", "m1"):
+        cluster.stop(name)
+    assert cluster.recover("m1")[0] == 0
+    cluster.again("m1")
+    cluster.leader()
+    cluster.again("m2")
+    assert cluster.wait_end("m2") != 0 and "manager.removed" in cluster.log("m2")
+    checks(0, "intact", "storage", "check", cluster.path / "m2")
+
+
+def test_nodes_encrypt_at_their_first_restart_after_the_level_has_risen(cluster):
+    cluster.more = ["--backup-schedule", "1s"]
+    cluster.bootstrap("m1", "a", "--max-level", 4)
+    fill(cluster, cluster.leader())
+    harness.wait_until("there is a token", cluster.token_file().exists)
+
+    def start_worker(*more):
+        count = cluster.log("w9").count("worker.registered") if (cluster.path / "w9.log").exists() else 0
+        cluster.worker("w9", "--token-file", cluster.path / "m1/worker.token", *more)
+        harness.wait_until("it has registered", lambda: cluster.log("w9").count("worker.registered") > count)
+
+    def encrypted():
+        return {each.parent.name for each in cluster.path.glob("*/disk.key")}
+
+    start_worker("--decipher")  # As the previous release leaves it.
+    harness.wait_until("there is a plain backup", lambda: found_in(cluster.path / "m1/backups", [SECRET]))
+    restart(cluster, "m1", "--max-level", 4)
+    cluster.kill_worker("w9")
+    start_worker()
+    assert not encrypted()
+
+    restart(cluster, "m1")
+    harness.wait_until("the plain backups are gone", lambda: all(each["enciphered"] for each in backups(cluster)["backups"]))
+    harness.wait_until("the worker knows", lambda: found_in(cluster.path / "w9/db", ["encrypt"]))
+    assert not encrypted()
+    restart(cluster, "m1")
+    cluster.kill_worker("w9")
+    start_worker()
+    assert encrypted() == {"m1", "w9"} and not found_in(cluster.path, [SECRET, "PRIVATE KEY"])

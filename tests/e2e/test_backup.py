@@ -37,10 +37,6 @@ def cais(*words, fails=False):
     return done.stderr if fails else done.stdout
 
 
-def backup(cluster, name, file):
-    return cais("backup", file, "--dir", cluster.path / name)
-
-
 def test_a_refused_backup_changes_no_file(cluster, tmp_path):
     cluster.bootstrap()
     file, part = tmp_path / "monday.backup", tmp_path / "monday.backup.part"
@@ -55,7 +51,7 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
     cluster.join("m2", "b")
     cluster.join("m3", "c")
     cluster.wait_roles({"m1": "voter", "m2": "voter", "m3": "voter"})
-    file = tmp_path / "monday.backup"
+    file, key = tmp_path / "monday.backup", cluster.export_recovery_key()
     stop = threading.Event()
     acknowledged = []
 
@@ -70,7 +66,7 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
     writer.start()
     harness.wait_until("it is busy", lambda: len(acknowledged) >= 10)
     before = set(acknowledged)  # The backup has every write acknowledged so far, whichever manager takes it.
-    said = backup(cluster, "m3", file)
+    said = cluster.run_cais("m3", "backup", file)
     stop.set()
     writer.join()
     assert f"bytes in {file}" in said
@@ -81,8 +77,8 @@ def test_all_are_lost_and_a_new_one_goes_on_from_the_backup(cluster, tmp_path):
     for name in ("m1", "m2", "m3"):
         cluster.kill(name)
 
-    assert "already contains a manager's state" in cais("restore", file, cluster.path / "m1", fails=True)
-    cais("restore", file, cluster.path / "m4")
+    assert "already contains a manager's state" in cais("restore", file, cluster.path / "m1", "-k", key, fails=True)
+    cais("restore", file, cluster.path / "m4", "--recovery-key", key)
     cluster.start("m4")
     assert cluster.wait_end("m4") != 0
     assert "start it with --bootstrap" in cluster.log("m4")
@@ -119,7 +115,7 @@ def test_healthy_tasks_outlive_a_restore(cluster, tmp_path):
         return {task["taskArn"] for task in tasks if task["lastStatus"] == "RUNNING"}
     harness.wait_until("all run", lambda: len(running("m1")) == 4)
     before = running("m1")
-    backup(cluster, "m1", tmp_path / "now.backup")
+    cluster.back_up("m1", tmp_path / "now.backup")
     cluster.kill("m1")
     cluster.kill_worker("w8")
     cais("restore", tmp_path / "now.backup", cluster.path / "m2")
@@ -143,7 +139,7 @@ def test_a_restore_with_a_new_authority_distrusts_the_old_credentials(cluster, t
     cluster.leader()
     client(cluster, "m1").create_cluster(clusterName="kept")
     old = harness.wait_until("there is a token", cluster.token_file().read_text).strip()
-    backup(cluster, "m1", tmp_path / "one.backup")
+    cluster.back_up("m1", tmp_path / "one.backup")
     cluster.kill("m1")
     cais("restore", tmp_path / "one.backup", cluster.path / "m4")
     cluster.bootstrap("m4", "a", "--new-authority")
@@ -164,6 +160,8 @@ def test_a_restore_with_a_new_authority_distrusts_the_old_credentials(cluster, t
     cluster.wait_roles({"m4": "voter", "m5": "voter"})
     assert clusters(cluster, "m5") == {"kept"}
     assert not (cluster.path / "m4" / "identity" / "authority.pem").exists()
+    assert "not been exported" in cais("backup", tmp_path / "two.backup", "--dir", cluster.path / "m4", fails=True)
+    assert "does not have this key" in cais("recovery-key", cluster.path / "recovery.key", "--dir", cluster.path / "m4", fails=True)
 
 
 def test_a_damaged_backup_is_reported_and_not_restored(cluster, tmp_path):
@@ -174,7 +172,7 @@ def test_a_damaged_backup_is_reported_and_not_restored(cluster, tmp_path):
             "name": "main", "image": "process", "memory": 64, "command": ["/bin/true"],
             "environment": [{"name": f"V{i}", "value": f"{number}-{i:020000d}"} for i in range(2)]}])
     file = tmp_path / "one.backup"
-    backup(cluster, "m1", file)
+    cluster.back_up("m1", file)
     assert file.stat().st_size > 24 * 40000
     assert "file already exists" in cais("backup", file, "--dir", cluster.path / "m1", fails=True)
     whole = file.read_bytes()
@@ -195,6 +193,7 @@ def test_a_partitioned_manager_backs_up_its_own_state_with_the_stale_flag(cluste
     cluster.join("m2", "b")
     cluster.wait_roles({"m1": "voter", "m2": "voter"})
     client(cluster, "m1").create_cluster(clusterName="kept")
+    cluster.export_recovery_key()
     cluster.kill("m2")
     said = cais("backup", tmp_path / "cut", "--dir", cluster.path / "m1", fails=True)
     assert "No leader is known" in said or "Leadership was lost" in said
@@ -204,6 +203,7 @@ def test_a_partitioned_manager_backs_up_its_own_state_with_the_stale_flag(cluste
 
 
 def test_a_damaged_log_entry_is_named_at_the_start(cluster):
+    cluster.more = ["--decipher"]  # The test finds the entry by its text.
     cluster.bootstrap()
     cluster.leader()
     client(cluster, "m1").create_cluster(clusterName="to-be-damaged")

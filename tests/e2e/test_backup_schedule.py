@@ -91,12 +91,12 @@ def test_each_scheduled_backup_runs_once_across_leader_changes(cluster, tmp_path
     # The cluster may have adopted the key while m1 was its only manager. The exit status reports that m1 keeps its flag.
     cluster.run_cais("m1", "settings", "unset", "backup-key", check=False)
     cluster.client("m1").create_cluster(clusterName="kept")
+    cluster.export_recovery_key()
 
     # The target is not mounted. Backups are still taken, and every manager reports the problem.
     wait_until("a copy has failed", lambda: exposed(cluster.api("m3"))["cais_backup_copy_failing"])
     assert "The last copy failed on m1" in cluster.run_cais("m2", "backups")
     assert exposed(cluster.api("m2"))["cais_backup_last_success_timestamp_seconds"] > 0
-    assert "backup.copies_plain" in cluster.log("m3") and "backup.copies_plain" not in cluster.log("m1")
 
     # The manager that has the file copies it, though it is no longer the leader.
     lead(cluster, "m2")
@@ -121,7 +121,7 @@ def test_each_scheduled_backup_runs_once_across_leader_changes(cluster, tmp_path
         return [each["manager"] for each in backups if "copy" in each] == ["m3", "m3"] and first not in files(
             tmp_path / "m3" / "backups") and backups[0]
     newest = wait_until("m3 goes on", old_ones_have_gone)
-    assert newest["directory"] == str(tmp_path / "m3" / "backups") and not newest["enciphered"]
+    assert newest["directory"] == str(tmp_path / "m3" / "backups") and newest["enciphered"]
     for name in ("m3", "m2", "m1"):
         cluster.kill(name)
 
@@ -188,6 +188,7 @@ def test_unusable_backup_settings_are_reported(cluster, tmp_path):
     cluster.leader()
     wait_until("the first backup, which had failed, is made up for", lambda: made_by(cluster, "m1"))
     assert "The schedule is 12h and keeps 5 backups; the next is due at " in cluster.run_cais("m1", "backups")
+    cluster.export_recovery_key()
     with contextlib.chdir(cluster.path):
         cluster.run_cais("m1", "backup", "list")  # As in 0.1.0, that word names a file.
     assert (cluster.path / "list").is_file()

@@ -144,7 +144,7 @@ def test_they_are_renewed_under_load_and_no_connection_breaks(cluster, clock):
         harness.wait_until("it is heard", lambda: cluster.quiet(name).get("leader", 0) != 0)
     for name in cluster.children:
         harness.wait_until("no draft stays", lambda: {file.name for file in (cluster.path / name / "identity").iterdir()} ==
-                           {"ca.pem", "current.pem"})
+                           {"ca.pem", "current.pem", "logs.pem"})
         assert "identity" not in cluster.log(name)
 
 
@@ -209,7 +209,7 @@ def test_a_token_of_a_new_authority_moves_a_worker_to_the_restored_cluster(clust
     cluster.bootstrap()
     cluster.leader()
     start_worker(cluster, "--token-file", cluster.path / "m1" / "worker.token")
-    cluster.run_cais("m1", "backup", cluster.path / "backup")
+    cluster.back_up("m1", cluster.path / "backup")
     cluster.kill("m1")
     subprocess.run([str(harness.CAIS), "restore", str(cluster.path / "backup"), str(cluster.path / "m2")], check=True,
                    stdout=subprocess.DEVNULL, timeout=harness.HANG_S)

@@ -71,10 +71,11 @@ keys create: ann
 keys delete: {key}
 keys list:
 audit:
+recovery-key: {tmp}/key
 backup: {tmp}/backup
 backups:
 backup verify: {tmp}/backup
-restore: {tmp}/backup {tmp}/restored
+restore: {tmp}/backup {tmp}/restored --recovery-key {tmp}/key
 storage check: {tmp}/restored
 images list: --dir {lab}/w1
 images remove: --dir {lab}/w1 --unused

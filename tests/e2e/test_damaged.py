@@ -19,6 +19,7 @@ DAMAGED, CHANGED = b"kept-17", b"kept-1X"
 def managers(tmp_path):
     """Three managers with some data, of which m3 is stopped."""
     with contextlib.closing(Managers(tmp_path)) as each:
+        each.more = ["--decipher"]  # The tests find records by their text.
         each.three()
         ecs = each.client("m1")
         for name in NAMES:

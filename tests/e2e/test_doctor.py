@@ -94,6 +94,7 @@ def cluster(tmp_path_factory):
         made = Cluster(site)
         (site.path / "copies").mkdir()
         site.managers(*made.nodes, more=("--backup-schedule", "10s", "--backup-copy", site.path / "copies"))
+        assert harness.Lab.run_cais("recovery-key", site.path / "recovery.key", "--dir", site.path / "m1").returncode == 0
         for node in made.nodes:
             start_worker(node, "--balancer", node.address)
         start_worker(made.d)

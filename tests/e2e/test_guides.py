@@ -68,14 +68,12 @@ def go_into_production(site, terminals):
     c.follow("start it with `cais setup %s`.")
     c.type("cais doctor --production")
     c.follow("Run `cais settings set backup-copy=TARGET`, with", TARGET="/mnt/nas/cais")
-    c.follow("Run `cais setup %s --disk-key FILE` on", naming="worker", FILE="/mnt/key/disk.key")
 
     for machine in site.machines.values():  # As Prometheus does.
         done = terminals[""].run(f'curl --fail --cacert "$AWS_CA_BUNDLE" -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" '
                                  f"https://{machine.address}:{machines.API_PORT}/metrics")
         assert done.returncode == 0, done.stderr
-    await_checklist(a, 0, data="empty", encryption="optional")
-    assert sorted(re.findall(r"\[encryption\] (.*):", a.run("cais doctor --production").stdout)) == ["manager b", "manager c", "worker b"]
+    await_checklist(a, 0, data="empty")
 
 
 @needs_machines
@@ -90,7 +88,7 @@ def test_a_service_behind_https_goes_into_production_and_survives_the_loss_of_a_
 
         guide.Reader("first-cluster.md", terminals).follow(until="4. Run a service")
         await_checklist(terminals["a"], 3, services="empty", address="failed", backups="failed", data="empty",
-                        monitoring="failed", encryption="optional")
+                        monitoring="failed")
         reader = guide.Reader("https-service.md", terminals, polled=("shop", "cais top", "aws ecs describe"))
         reader.follow(until="Lose a machine")
         harness.wait_until("each machine serves HTTPS", lambda: all(map(serves_https, site.machines.values())))

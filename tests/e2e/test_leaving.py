@@ -70,7 +70,8 @@ def test_a_removed_worker_stops_its_tasks_and_keeps_only_its_volumes(cluster, is
     pid = wait_until("it runs", lambda: written.exists() and written.read_text().strip())
     cluster.wait_copies("data", w11="present")
     memory = (home / "memory").resolve()
-    assert files_with(SECRET, memory) and files_with("PRIVATE KEY", home)
+    key = cluster.path / ".cais-keys" / (home / "key-name").read_text()
+    assert files_with(SECRET, memory) and key.exists()
 
     refused = remove(cluster, "w11")
     assert refused.returncode == 1 and "w11 has the only copy of the volume data" in refused.stderr and "--abandon-volumes" in refused.stderr
@@ -84,7 +85,7 @@ def test_a_removed_worker_stops_its_tasks_and_keeps_only_its_volumes(cluster, is
         cluster.worker(*start)
     assert cluster.workers["w11"].wait(harness.HANG_S) == EXIT_REMOVED
     assert not pathlib.Path("/proc", pid).exists() and not memory.exists()
-    assert not files_with(SECRET, home) and not files_with("PRIVATE KEY", home)
+    assert not files_with(SECRET, home) and not key.exists() and not (home / "db").exists()
     assert written.read_text().strip() == pid and "erase_failed" not in cluster.log("w11")
 
     cluster.worker(*start)  # Its token is still valid.

@@ -137,6 +137,7 @@ def test_the_store_and_backups_use_the_proxy_of_the_settings_file(site, store):
     site.run_cais("m1", "volumes", "backup", "data", "--repository", f"s3:{url}/far/restic", "--secret", "restic", "--create-repository")
     assert stored("restic/snapshots/")
 
+    site.export_recovery_key()
     site.run_cais("m1", "settings", "set", "backup-schedule=1s", "backup-copy=far:far/copies", f"backup-rclone-config={site.path}/rclone.conf")
     wait_until("rclone has copied a backup", lambda: any(key.endswith(".backup") for key in stored("copies/")))
 

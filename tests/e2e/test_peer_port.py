@@ -17,7 +17,7 @@ OTHER = "0123456789abcdef" * 4
 @pytest.fixture
 def cluster(tmp_path):
     made = managers.Managers(tmp_path)
-    made.bootstrap()
+    made.bootstrap("m1", "a", "--decipher")  # A test uses the CA's key.
     made.leader()
     made.join("m2", "b")
     made.wait_roles({"m1": "voter", "m2": "voter"})
@@ -98,7 +98,7 @@ def test_managers_of_another_cluster_are_refused(cluster, tmp_path):
     others.path.mkdir()
     try:
         others.port = cluster.port + 4
-        others.bootstrap()
+        others.bootstrap("m1", "a", "--decipher")  # The test uses its key.
         others.leader()
         identity = others.path / "m1" / "identity"
         own = ["-cert", identity / "cert.pem", "-key", identity / "key.pem"]
@@ -133,7 +133,7 @@ def test_a_token_of_another_cluster_does_not_reach_ours(cluster):
 
 def test_the_identity_is_its_owners_alone_and_nobody_starts_without_it(cluster):
     identity = cluster.path / "m2" / "identity"
-    assert {file.name for file in identity.iterdir()} == {"ca.pem", "cert.pem", "key.pem"}
+    assert {file.name for file in identity.iterdir()} == {"ca.pem", "cert.pem", "key.pem", "logs.pem"}
     assert {stat.S_IMODE(file.stat().st_mode) for file in identity.iterdir()} == {0o600}
     assert not (cluster.path / "m1" / "identity" / "authority.pem").exists()
     cluster.kill("m2")

@@ -315,8 +315,9 @@ class TestReplace:
 
     def test_a_restore_onto_a_new_machine(self, site):
         a, e = site.machines["a"], site.machines["e"]
-        shell(a, "cais backup /run/backup")
+        shell(a, "cais recovery-key /run/key && cais backup /run/backup")
         shutil.copy(a.file("/run/backup"), e.file("/var/lib/monday.backup"))
+        shutil.copy(a.file("/run/key"), e.file("/var/lib/recovery.key"))
         for name in "abd":
             site.machines[name].power_off()
         follow(site, guide.steps(guide.GUIDES / "emergencies/all-machines-lost.md"))

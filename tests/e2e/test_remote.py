@@ -149,9 +149,11 @@ def test_the_commands_work_by_an_endpoint(lab, admin, tasks, tmp_path):
     assert admin.json("top")["workerCount"] >= 0
     assert admin.json("run", "nginx", "--no-wait", "--count", "0", "--port", "8080:80")["service"] == "nginx"
 
+    key = ("--recovery-key", admin.json("recovery-key", tmp_path / "key")["file"])
     made = admin.json("backup", tmp_path / "backup")
-    assert admin.json("backup", "verify", tmp_path / "backup", endpoint="") == made and made["index"] > 0
-    assert admin.json("restore", tmp_path / "backup", tmp_path / "m9", endpoint="")["cluster"] == made["cluster"]
+    assert admin.json("backup", "verify", tmp_path / "backup", endpoint="") == made
+    assert admin.json("backup", "verify", tmp_path / "backup", *key, endpoint="")["index"] > 0
+    assert admin.json("restore", tmp_path / "backup", tmp_path / "m9", *key, endpoint="")["cluster"] == made["cluster"]
 
     survey = admin.json("version", "--check")
     assert survey["upToDate"] and [one["compared"] for one in survey["managers"] + survey["workers"]] == ["same"] * 6
@@ -186,7 +188,8 @@ def test_policies_decide_and_give_no_way_to_more(lab, laptop, admin_key, tmp_pat
     assert "user/reader is not authorized to perform: cais:DrainWorker" in reader.refusal("workers", "drain", "w1")
 
     power = laptop.having(key_of_user(lab, "power", managed="PowerUserAccess"))
-    for words in (("keys", "create", "more"), ("token", "create", "worker"), ("token", "rotate", "manager"), ("backup", tmp_path / "b")):
+    for words in (("keys", "create", "more"), ("token", "create", "worker"), ("token", "rotate", "manager"), ("backup", tmp_path / "b"),
+                  ("recovery-key", tmp_path / "k")):
         assert "iam:CreateUser" in power.refusal(*words)
     assert "iam:DeleteAccessKey" in power.refusal("keys", "delete", admin_key["AccessKeyId"])
     assert not list(tmp_path.iterdir())

@@ -303,7 +303,7 @@ def test_a_restored_cluster_renews_and_a_new_authority_replaces_the_private_one(
     arn = site.request(KeyAlgorithm="EC_secp384r1")
     site.wait_for(arn, Status="ISSUED", KeyAlgorithm="EC_secp384r1")
     saved = site.acm.get_certificate(CertificateArn=arn)
-    site.run_cais("m1", "backup", site.path / "backup")
+    site.back_up("m1", site.path / "backup")
     for name, flags in (("m2", ()), ("m3", ("--new-authority",))):
         site.stop(site.leader())
         assert harness.Lab.run_cais("restore", site.path / "backup", site.path / name).returncode == 0

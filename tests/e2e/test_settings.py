@@ -225,7 +225,7 @@ def test_a_restore_reports_that_an_old_backup_has_no_settings(tmp_path):
 def test_a_restore_does_not_reach_the_real_servers_by_accident(cluster, tmp_path):
     cluster.bootstrap("m1", "a", "--notify", "127.0.0.1", "--backup-copy", tmp_path, "--https-only")
     listed(cluster)
-    cluster.run_cais("m1", "backup", tmp_path / "saved")
+    cluster.back_up("m1", tmp_path / "saved")
     watched = {"notify", "backup-copy", "https-only"}
     for name, flags, dropped in (("m2", [], {"notify", "backup-copy"}), ("m3", ["--resume-copies"], set()), ("m4", ["--isolated"], {"notify", "backup-copy"})):
         printed = harness.Lab.run_cais("restore", tmp_path / "saved", tmp_path / name, *flags).stdout
@@ -255,7 +255,7 @@ def test_https_only_acts_at_once_and_after_a_restore(tmp_path):
                 client(f"https://{second}:{cluster.port}", tmp_path / "m1/identity/ca.pem").list_clusters()
             cluster.run_cais("m1", "settings", "set", "https-only=on", f"api-names={second}")
             assert_strict(cluster, "m1")
-            cluster.run_cais("m1", "backup", tmp_path / "saved")
+            cluster.back_up("m1", tmp_path / "saved")
             cluster.kill("m1")
             assert "https-only api-names" in harness.Lab.run_cais("restore", tmp_path / "saved", tmp_path / "m2").stdout
             cluster.bootstrap("m2")

@@ -68,7 +68,8 @@ def test_the_guide_word_for_word(site, capsys):
 def test_no_token_is_left_and_no_second_cluster_can_begin(site):
     for machine in (site.machines["a"], site.machines["b"]):
         assert "CAIS1" not in traces(machine) and not list(machine.file("/var/lib/cais").glob("*/*.token"))
-        files = sorted(machine.file("/etc/cais").iterdir())
+        keys, *files = sorted(machine.file("/etc/cais").iterdir())
+        assert stat.S_IMODE(keys.stat().st_mode) == 0o700 and len(list(keys.glob("disk-*"))) == 2
         assert [(each.name, stat.S_IMODE(each.stat().st_mode)) for each in files] == [("manager.conf", 0o600), ("worker.conf", 0o600)]
         assert not any(re.search("token|bootstrap|join", each.read_text()) for each in files)
 
@@ -105,10 +106,10 @@ def test_a_manager_raises_its_limit_of_open_files(site):
 
 def test_the_same_again_changes_nothing(site):
     b = site.machines["b"]
-    before = traces(b), shell(b, "cat /etc/cais/*").stdout
+    before = traces(b), shell(b, "cat /etc/cais/*.conf /etc/cais/keys/disk-*").stdout
     for command in ("cais setup manager", f"cais setup manager --join 192.168.1.11 --token {token(site, 'manager')}", "cais setup worker"):
         assert "is set up already" in shell(b, command).stdout
-    assert (traces(b), shell(b, "cat /etc/cais/*").stdout) == before
+    assert (traces(b), shell(b, "cat /etc/cais/*.conf /etc/cais/keys/disk-*").stdout) == before
 
 
 def test_edits_stay_and_a_bad_setting_is_reverted(site):
@@ -186,6 +187,22 @@ def test_the_advice_beside_a_manager_of_the_old_layout_keeps_its_cluster(site, f
     shell(d, "cais setup stop worker && cais setup stop manager && rm -r /etc/cais/* /var/lib/cais/*")
 
 
+def test_a_tpm_seals_the_key_without_regard_to_the_boot_chain(site):
+    d = site.machines["d"]
+    mock = d.file("/usr/local/bin/systemd-creds")
+    mock.write_text('#!/bin/sh\necho "$@" >>/run/creds\ncase $1 in encrypt) base64 ;; decrypt) base64 -d ;; esac\n')
+    mock.chmod(0o755)
+    try:
+        shell(d, "cais setup manager && cais setup stop manager && cais setup manager && cais setup stop manager")
+        assert "CAIS1" not in shell(d, "cat /etc/cais/keys/disk-*").stdout
+        assert "--with-key=tpm2 --tpm2-pcrs= " in d.file("/run/creds").read_text()
+        mock.write_text("#!/bin/sh\nexit 1\n")
+        assert "TPM does not unseal it" in refusal(d, "cais storage check /var/lib/cais/manager")
+    finally:
+        mock.unlink()
+        shell(d, "rm -r /etc/cais/* /var/lib/cais/*")
+
+
 def test_another_cluster_is_not_overwritten(site):
     d = site.machines["d"]
     shell(d, "cais setup manager --dir /var/lib/cais/far/away && cais setup worker --runtime process")
@@ -257,13 +274,18 @@ def test_every_command_accepts_a_settings_file(site):
 
 def test_the_cluster_goes_on_from_a_backup(site):
     a, b, c = (site.machines[name] for name in "abc")
+    terminal = advice.Terminal(machine=a)
+    terminal.type("cais setup manager", succeeds=True)
+    terminal.follow("are encrypted. `cais recovery-key FILE`", FILE="/run/recovery.key")
     shell(a, "cais backup /run/monday.backup")
+    wait_until("the machine has the key too", lambda: list(a.file("/etc/cais/keys").glob("recovery-*")))
     for machine in (a, b, c):
         shell(machine, "cais setup stop manager && mv /var/lib/cais/manager /var/lib/cais/manager.old")
-    terminal = advice.Terminal(machine=a)
     terminal.type("cais restore /run/monday.backup /var/lib/cais/manager", succeeds=True)
     assert "--force to start the cluster from this state" in refusal(a, "cais setup manager")
     join = re.search(r"cais setup manager --join .*", terminal.follow("there with `cais setup manager --force")).group()
+    assert a.file("/etc/cais/keys/" + a.file("/var/lib/cais/manager/key-name").read_text()).exists()
+    assert not list(a.file("/var/lib/cais/.cais-keys").iterdir())
     assert "is a member" in shell(b, join).stdout
     wait_until("a worker tells of its tasks again", lambda: "service:nginx" in shell(b, "cais top", check=False).stdout)
 
@@ -285,7 +307,7 @@ def test_the_cluster_goes_on_with_a_new_authority(site):
     shell(a, "cais backup /run/now.backup")
     for machine in (a, b):
         shell(machine, "cais setup stop manager && mv /var/lib/cais/manager /var/lib/cais/manager.leaked")
-    shell(a, "cais restore /run/now.backup /var/lib/cais/manager")
+    shell(a, "cais restore /run/now.backup /var/lib/cais/manager --recovery-key /run/recovery.key")
     assert "docs/guides/recovery.md" in refusal(a, "cais setup manager --force --new-authority")
     by_hand = a.daemon("by-hand", *clean_environment(), "PATH=/usr/local/bin:/usr/bin",
                        *"cais manager --config /etc/cais/manager.conf --bootstrap --new-authority".split())

@@ -1,10 +1,11 @@
 """`cais storage check`: beside a running manager, on a stopped one, and on a damaged one."""
+import contextlib
 import json
-import pathlib
 
 import pytest
 
-from harness import wait_until
+import managers
+from harness import Lab, wait_until
 
 pytestmark = pytest.mark.gate
 
@@ -17,11 +18,6 @@ def filled(lab):
     for number in range(20):
         ecs.create_cluster(clusterName=f"kept-{number}")
     return lab
-
-
-def data_of(lab, manager):
-    """The database file of a manager."""
-    return next(pathlib.Path(lab.directory, manager).rglob("data.mdb"))
 
 
 def check(lab, manager, *options):
@@ -54,20 +50,21 @@ def test_its_log_can_be_read(filled):
     assert {line["value"]["name"] for line in lines if line.get("table") == "cluster"} >= {"kept-7"}
 
 
-def test_a_damaged_entry_is_named(filled):
-    filled.cais("kill", "m3")
-    wait_until("the lab knows", lambda: filled.managers()["m3"]["state"] == "dead")
-    path = data_of(filled, "m3")
+def test_a_damaged_entry_is_named(tmp_path):
+    with contextlib.closing(managers.Managers(tmp_path)) as plain:
+        plain.bootstrap("m1", "a", "--decipher")  # The test finds the entry by its text.
+        plain.client(plain.leader()).create_cluster(clusterName="kept-19")
+        plain.stop("m1")
+    path = tmp_path / "m1/state/data.mdb"
     whole = path.read_bytes()
     # This also damages the tables, but the log entry is reported first.
     path.write_bytes(whole.replace(b"kept-19", b"kept-1X"))
-    done = check(filled, "m3")
+    done = Lab.run_cais("storage", "check", tmp_path / "m1")
     assert done.returncode == 1
     assert "checksum mismatch" in done.stdout
     assert "join" in done.stderr and "--recover" in done.stderr
     path.write_bytes(whole)
-    assert check(filled, "m3").returncode == 0
-    filled.cais("start", "m3")
+    assert Lab.run_cais("storage", "check", tmp_path / "m1").returncode == 0
 
 
 def test_a_file_of_noise_is_refused(filled, tmp_path):

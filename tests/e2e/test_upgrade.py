@@ -107,7 +107,7 @@ def test_a_backup_of_a_later_level_is_left_to_its_program(cluster):
     cluster.programs["m1"] = NEXT
     cluster.bootstrap()
     cluster.leader()
-    cluster.run_cais("m1", "backup", cluster.path / "new.backup")
+    cluster.back_up("m1", cluster.path / "new.backup")
     done = harness.Lab.run_cais("restore", cluster.path / "new.backup", cluster.path / "m9")
     assert done.returncode != 0
     assert f"it is at level {LEVEL + 1}, but this version of cais supports levels up to {LEVEL}: restore it with a newer version" in done.stderr

@@ -75,13 +75,14 @@ def test_a_directory_goes_back_until_the_level_rises(old, state):
     state.programs["m1"] = NEW
     state.start("m1")
     harness.wait_until("the level rises", lambda: state.status("m1")["level"] > state.level)
-    state.run_cais("m1", "backup", state.path / "new.backup")
+    key = state.private_key(state.release)
+    state.run_cais("m1", "backup", state.path / "new.backup", "--disk-key", key)
     stop(state, "m1")
     state.programs["m1"] = old
     state.start("m1")
     assert state.wait_end("m1") != 0
     assert "cluster has risen to a level" in state.log("m1").splitlines()[-1]
-    restored = subprocess.run([old, "restore", state.path / "new.backup", state.path / "m2"], stdin=subprocess.DEVNULL,
+    restored = subprocess.run([old, "restore", state.path / "new.backup", state.path / "m2", "--disk-key", key], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=harness.HANG_S, env=harness.environment_for(old))
     assert restored.returncode != 0 and not (state.path / "m2").exists()
     assert "restore it with a newer version" in restored.stderr

@@ -103,7 +103,7 @@ def test_managers_that_are_restored_do_not_delete_a_volume_again(cluster):
     cluster.kill_worker(home)
     cluster.volumes("remove", "db", "--yes")
     cluster.wait_copies("db", **{home: "removing"})
-    cluster.run_cais("m1", "backup", cluster.path / "old.backup")
+    cluster.back_up("m1", cluster.path / "old.backup")
     cluster.start_workers(home)
     cluster.wait_copies("db")
     (cluster.path / home / "volumes/db").mkdir()

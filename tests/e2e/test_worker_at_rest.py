@@ -1,7 +1,6 @@
 """A worker's encryption at rest is enabled, rekeyed and disabled while its tasks run, and keeps secrets off its disk."""
 import contextlib
 import json
-import shutil
 import signal
 import subprocess
 
@@ -82,9 +81,6 @@ class Cluster(managers.Managers):
                 self.stop_all()
         finally:
             super().end()
-        memory = self.path / "w1" / "memory"
-        if memory.is_symlink():
-            shutil.rmtree(memory.resolve(), ignore_errors=True)
 
     close = end
 
@@ -118,6 +114,8 @@ def go_through(cluster, task, task_options, keys, meanwhile=lambda: None):
     assert cluster.found() == {VARIABLE, "PRIVATE KEY"}
     process = cluster.main_process(task)
 
+    cluster.agent()  # With its own key.
+    assert not cluster.found()
     cluster.agent("--disk-key", first)
     assert not cluster.found()
     assert process and cluster.main_process(task) == process
@@ -139,7 +137,6 @@ def go_through(cluster, task, task_options, keys, meanwhile=lambda: None):
     harness.wait_until("it has ended", lambda: cluster.described(new)["lastStatus"] == "STOPPED")
     assert not cluster.found()
     cluster.agent("--disk-key", second, "--decipher")
-    cluster.agent()
     assert not (cluster.path / "w1" / "disk.key").exists()
     assert cluster.main_process(task) == process
     assert cluster.main_process(cluster.run("plain-again", **task_options)) and VARIABLE in cluster.found()
@@ -153,7 +150,7 @@ def refused_again(cluster):
 
 def test_processes(tmp_path, keys):
     with contextlib.closing(Cluster(tmp_path / "c", "--runtime", "process")) as cluster:
-        cluster.agent()
+        cluster.agent("--decipher")
         go_through(cluster, cluster.run("sleeps", secrets=[]), {"secrets": []}, keys)
 
 
@@ -166,7 +163,7 @@ def test_containers_are_started_and_entered_later(tmp_path, keys):
         image = registry.push(public["image"], "busybox:v1")
         cluster.client("m1", service="secretsmanager").create_secret(
             Name="registry", SecretString=json.dumps({"username": "u", "password": PASSWORD}))
-        cluster.agent()
+        cluster.agent("--decipher")
         login = {"image": image, "repositoryCredentials": {"credentialsParameter": "registry"}}
         run = cluster.run
         cluster.run = lambda family, *before, **more: run(family, *before, **more or login)
@@ -185,8 +182,7 @@ def test_containers_are_started_and_entered_later(tmp_path, keys):
 
 
 @pytest.mark.slow
-def test_a_stopped_lab_leaves_no_private_files_in_memory(fresh_lab, keys, monkeypatch):
-    monkeypatch.setenv("CAIS_DISK_KEY", str(keys[0]))
+def test_a_stopped_lab_leaves_no_private_files_in_memory(fresh_lab):
     for _ in range(2):  # The worker starts again without them, as after a reboot.
         fresh_lab.up("--managers", "1", "--workers", "1", "--zones", "1")
         memory = (fresh_lab.directory / "w1/memory").resolve()

@@ -35,7 +35,7 @@ def messages(tmp_path_factory):
 @pytest.fixture
 def cluster(tmp_path):
     made = managers.Managers(tmp_path)
-    made.bootstrap()
+    made.bootstrap("m1", "a", "--decipher")  # A test uses its key.
     made.leader()
     harness.wait_until("there is a token", made.token_file().exists)
     yield made

@@ -74,7 +74,8 @@ static void restore_with_fixed_checksums(const uint8_t *data, size_t size)
     fix_checksums(file, size);
     must(mkdtemp(dir) != NULL && fd >= 0 && write(fd, file, size) == (ssize_t)size);
     state = mem_format("%s/state", dir);
-    r = backup_restore(fd, dir, (struct bytes){0}, storage_prepare_restored, NULL, &report);
+    r = backup_restore(fd, dir, (struct bytes){0}, (struct bytes){0}, storage_prepare_restored,
+                       NULL, &report);
     must(r >= 0);
     must((r == 0) == (stat(state, &found) == 0));
     remove_in(state, "data.mdb");

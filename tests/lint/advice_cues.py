@@ -20,7 +20,7 @@ TOKEN = re.compile(rf"""/\*.*?\*/|'(?:\\.|[^'\\])+'|(?P<strings>(?:{STRING}(?:\s
 # Add a program here when a message first advises it.
 OF_THE_SYSTEM = (r"(?:apt(?:-get)? install|micromamba install|systemctl|journalctl|sysctl|modprobe|(?<=run )chmod|docker compose config|"
                  r"firewall-cmd|ufw|(?:ip|%\.\*s)tables -I|nft insert) (?=\S)")
-START = re.compile(rf"(?<![\w/-])(?:cais [a-z]+|aws [a-z][a-z0-9]+ [a-z]+-[a-z-]+|aws logs tail|aws --endpoint-url|{OF_THE_SYSTEM})")
+START = re.compile(rf"(?<![\w/-])(?:cais [a-z]+(?:-[a-z]+)?|aws [a-z][a-z0-9]+ [a-z]+-[a-z-]+|aws logs tail|aws --endpoint-url|{OF_THE_SYSTEM})")
 # A command's own name, which its errors and its usage start with.
 OWN_NAME = re.compile(r"(?:usage: |# )?cais [a-z]+(?: [a-z]+)?(?: ?$|: )|usage: cais ")
 
@@ -56,7 +56,7 @@ def messages(source: str) -> Iterator[tuple[int, str]]:
 
 def find_advice(texts: dict[str, str]) -> dict[Advice, tuple[str, int]]:
     """Return the advice of all messages, each with the file and line of one place that has it."""
-    commands = re.findall(r'^    \{"([a-z]+)", (?:"[^"]*"|NULL), "', texts.get("server/main.c", ""), re.M)
+    commands = re.findall(r'^    \{"([a-z-]+)", (?:"[^"]*"|NULL), "', texts.get("server/main.c", ""), re.M)
     found = {}
     for path, source in texts.items():
         if path.startswith(SOURCES) and path.endswith((".c", ".h")):

@@ -89,6 +89,8 @@ static const struct access_row cais_rows[] = {
      .also = "iam:CreateUser iam:AttachUserPolicy iam:CreateAccessKey"},
     {"CreateToken RotateToken CreateAccessKey ListSettings", "*", UNTAGGED,
      .also = "iam:CreateUser iam:AttachUserPolicy iam:CreateAccessKey"},
+    {"ExportRecoveryKey", "*", UNTAGGED,
+     .also = "iam:CreateUser iam:AttachUserPolicy iam:CreateAccessKey"},
     {"DeleteAccessKey", "*", UNTAGGED, .also = "iam:DeleteAccessKey"},
     {"GetTaskOutput", ARN "task/default/*", TAGGED, .members = "{'tasks':[{'task':'$task_id'}]}",
      .action = "logs:GetLogEvents"},

@@ -148,7 +148,8 @@ static int restore(const void *base, size_t len)
     int r;
 
     backup_report_fini(&report);
-    r = backup_restore(fd, target, (struct bytes){0}, storage_prepare_restored, NULL, &report);
+    r = backup_restore(fd, target, (struct bytes){0}, (struct bytes){0}, storage_prepare_restored,
+                       NULL, &report);
     close(fd);
     return r;
 }
@@ -436,7 +437,7 @@ static int restore_with_secret(struct bytes secret)
     int r;
 
     backup_report_fini(&report);
-    r = backup_restore(fd, target, secret, storage_prepare_restored, NULL, &report);
+    r = backup_restore(fd, target, secret, secret, storage_prepare_restored, NULL, &report);
     close(fd);
     return r;
 }
@@ -459,7 +460,7 @@ TEST(an_encrypted_one_opens_by_its_secret)
     ck_assert(report.sealed);
     ck_assert_int_eq(verify(file.base, file.len - 1), BACKUP_BAD);
     ck_assert_int_eq(restore_with_secret((struct bytes){0}), BACKUP_BAD);
-    ck_assert_str_eq(report.problem, "it is encrypted: its key is needed (--disk-key FILE)");
+    ck_assert_str_eq(report.problem, "it is encrypted: its key is needed (--recovery-key FILE)");
     ck_assert_int_eq(restore_with_secret(wrong), BACKUP_BAD);
     ck_assert_str_eq(report.problem, "this key does not decrypt it");
     ck_assert_int_ne(access(target, F_OK), 0);

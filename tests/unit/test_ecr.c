@@ -83,7 +83,6 @@ TEST(a_repository_is_made_described_and_deleted)
         ecr_ok("CreateRepository",
                "{\"repositoryName\":\"team/web\",\"imageTagMutability\":\"IMMUTABLE\","
                "\"imageScanningConfiguration\":{\"scanOnPush\":false},"
-               "\"encryptionConfiguration\":{\"encryptionType\":\"AES256\"},"
                "\"registryId\":\"000000000000\",\"tags\":[{\"Key\":\"team\",\"Value\":\"a\"}]}");
 
     ck_assert_str_eq(text_at(answer, "repository.repositoryArn"),
@@ -91,6 +90,7 @@ TEST(a_repository_is_made_described_and_deleted)
     ck_assert_str_eq(text_at(answer, "repository.repositoryUri"),
                      "000000000000.dkr.ecr.us-east-1.amazonaws.com/team/web");
     ck_assert_str_eq(text_at(answer, "repository.imageTagMutability"), "IMMUTABLE");
+    ck_assert(!json_object_get(json_object_get(answer, "repository"), "encryptionConfiguration"));
     json_decref(answer);
     ecr_refused("CreateRepository", "{\"repositoryName\":\"team/web\"}",
                 "RepositoryAlreadyExistsException", "already exists");
@@ -145,6 +145,10 @@ TEST(invalid_and_unsupported_ecr_requests_are_refused_by_name)
                 "{\"repositoryName\":\"web\",\"encryptionConfiguration\":{\"encryptionType\":"
                 "\"KMS_DSSE\"}}",
                 "InvalidParameterException", "encryptionType 'KMS_DSSE'");
+    ecr_refused("CreateRepository",
+                "{\"repositoryName\":\"web\",\"encryptionConfiguration\":{\"encryptionType\":"
+                "\"AES256\"}}",
+                "InvalidParameterException", "registry-encryption=disks");
     ecr_refused("CreateRepository",
                 "{\"repositoryName\":\"web\",\"imageTagMutability\":\"MUTABLE_WITH_EXCLUSION\"}",
                 "InvalidParameterException", "MUTABLE or IMMUTABLE");

@@ -64,8 +64,9 @@ static struct server *restore_one(void)
 
     strcpy(home, "/dev/shm/raft-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(home));
-    ck_assert_int_eq(
-        backup_restore(fd, home, (struct bytes){0}, storage_prepare_restored, NULL, &report), 0);
+    ck_assert_int_eq(backup_restore(fd, home, (struct bytes){0}, (struct bytes){0},
+                                    storage_prepare_restored, NULL, &report),
+                     0);
     close(fd);
     backed_up = report.applied;
     backup_report_fini(&report);

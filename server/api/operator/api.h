@@ -26,6 +26,7 @@ int render_list_zones(struct render *render);
 int render_set_zone(struct render *render);
 int render_list_events(struct render *render);
 int render_list_backups(struct render *render);
+int render_export_recovery_key(struct render *render);
 
 /* Collect the permissions of operations that need more than cais:NAME (access.h). */
 access_collector access_whole_cluster;
@@ -40,6 +41,8 @@ const char *zone_status_name(State__ZoneStatus status);
 int prepare_create_token(ProtobufCMessage *request, random_source *random_fill, char *secret);
 int prepare_rotate_token(ProtobufCMessage *request, random_source *random_fill, char *secret);
 int prepare_create_access_key(ProtobufCMessage *request, random_source *random_fill, char *secret);
+int prepare_export_recovery_key(ProtobufCMessage *request, random_source *random_fill,
+                                char *secret);
 
 /* Generate the secret of an access key. */
 int access_key_secret(random_source *random_fill, char out[ACCESS_KEY_SECRET_CHARS + 1]);
@@ -52,6 +55,7 @@ command_applier apply_use_token;
 command_applier apply_pass_over;
 command_applier apply_set_zone;
 command_applier apply_report_backup;
+command_applier apply_export_recovery_key;
 command_applier apply_create_access_key;
 command_applier apply_delete_access_key;
 
@@ -59,3 +63,4 @@ command_applier apply_delete_access_key;
 int join_tokens_expire(struct apply *a, uint64_t before_ms, uint32_t limit);
 int join_tokens_revoke(struct apply *a); /* Revokes all tokens. */
 int access_keys_delete_all(struct apply *a);
+int recovery_key_delete(struct apply *a); /* The next backup or export creates another. */

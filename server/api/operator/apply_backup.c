@@ -35,6 +35,8 @@ static bool is_well_formed(const Command__ReportBackup *report)
         return is_valid_text(report->failed);
     case COMMAND__REPORT_BACKUP__WHAT_COPY_FAILED:
         return is_valid_text(report->copy_failed);
+    case COMMAND__REPORT_BACKUP__WHAT_RECOVERY_KEY:
+        return true;
     default:
         return false;
     }
@@ -140,6 +142,11 @@ int apply_report_backup(struct apply *a, const void *message)
         break;
     case COMMAND__REPORT_BACKUP__WHAT_COPIES:
         update_copies(backups, report->copies);
+        break;
+    case COMMAND__REPORT_BACKUP__WHAT_RECOVERY_KEY:
+        r = recovery_key_offer(a, backups, report->recovery_key);
+        if (r != 0)
+            return out_up(r);
         break;
     case COMMAND__REPORT_BACKUP__WHAT_FAILED:
         set_failure(&backups->failure, a->now_ms, report->manager, report->failed);

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "proto/operator_settings.pb-c.h"
 #include "server/api/kit/table.h"
 #include "server/api/operation.h"
 #include "server/cron/schedule.h"
@@ -46,5 +47,11 @@ int table_backups(struct txn *txn, State__Backups **out);
  * the leader, because a manager that loses leadership must still report the outcome of its
  * backup. */
 extern const struct operation report_backup_operation;
+
+/* Make `key` the recovery key in this record, unless it has one. Refuses a malformed key. */
+int recovery_key_offer(struct apply *a, State__Backups *backups, const char *key);
+
+/* Refuse to set backup-copy if no operator has the key of the copies. */
+int recovery_key_check_copies(struct apply *a, const Operator__StoredSettings *stored);
 
 RECORD(Backups, backups);

@@ -135,6 +135,8 @@ static const struct operation operations[] = {
     {OPERATION(InspectState, inspect_state), .kind = OPERATION_READS_LOCAL,
      .render = render_inspect_state, .finding = &operator__inspection__descriptor},
     {READ(ListBackups, list_backups), .render = render_list_backups},
+    {CHANGE(ExportRecoveryKey, export_recovery_key), .render = render_export_recovery_key,
+     .prepare = prepare_export_recovery_key, GRANTS_FULL_ACCESS},
     {READ(Backup, backup), .record = RECORD_ALWAYS, GRANTS_FULL_ACCESS},
 };
 
@@ -148,6 +150,7 @@ static const struct command_row commands[] = {
     {COMMAND__COMMAND__BODY_SET_ZONE, apply_set_zone},
     {COMMAND__COMMAND__BODY_PUT_PRICES, apply_put_prices},
     {COMMAND__COMMAND__BODY_REPORT_BACKUP, apply_report_backup},
+    {COMMAND__COMMAND__BODY_EXPORT_RECOVERY_KEY, apply_export_recovery_key},
     {COMMAND__COMMAND__BODY_CREATE_ACCESS_KEY, apply_create_access_key},
     {COMMAND__COMMAND__BODY_DELETE_ACCESS_KEY, apply_delete_access_key},
     {COMMAND__COMMAND__BODY_CHANGE_VOLUME, apply_change_volume},

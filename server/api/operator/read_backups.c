@@ -1,8 +1,9 @@
-/* ListBackups: the scheduled backups, and when the next is due. */
+/* ListBackups: the scheduled backups, and when the next is due. ExportRecoveryKey: their key. */
 #include "proto/codec/message.h"
 #include "proto/operator.pb-c.h"
 #include "server/api/operator/api.h"
 #include "server/api/operator/backups.h"
+#include "server/migrations/state/levels.h"
 
 /* Return a copy that the caller frees, or NULL for "". */
 static char *text_if_any(const char *text)
@@ -68,7 +69,20 @@ int render_list_backups(struct render *render)
     SET_TIME(response, last_copy_at, backups->last_copied_ms);
     response->failure = describe_failure(backups->failure);
     response->copy_failure = describe_failure(backups->copy_failure);
+    if (!settings_are_before(render->settings, LEVEL_ENCRYPTION))
+        SET(response, is_recovery_key_exported, backups->is_key_exported);
     if (render->backups && render->backups->text)
         describe_plan(render->backups, render->now_ms, response);
     return 0;
+}
+
+int render_export_recovery_key(struct render *render)
+{
+    Operator__ExportRecoveryKeyResponse *response = render->response;
+    scope(backups_record_free) State__Backups *backups = NULL;
+    int r = table_backups(render->txn, &backups);
+
+    if (r == 0)
+        response->secret = text_if_any(backups->recovery_key);
+    return err_up(r);
 }

@@ -12,13 +12,17 @@
 
 #include "server/api/operator/settings/restore.h"
 #include "server/api/state/verify.h"
+#include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/arguments.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/operate.h"
 #include "server/cli/reply.h"
 #include "server/cli/unlock.h"
+#include "server/encryption/key_folder.h"
+#include "server/encryption/own_key.h"
 #include "server/system/disk_secret.h"
 #include "server/system/shell_word.h"
 #include "storage/backup.h"
@@ -35,6 +39,20 @@ static int open_file(const char *program, const char *name)
     if (fd < 0)
         cli_failed(program, "%s: %s", name, strerror(errno));
     return fd;
+}
+
+static struct flag recovery_key_flag(const char **out)
+{
+    return (struct flag){"recovery-key", "FILE", "Read the backup's key from this file",
+                         FLAG_AT(out)};
+}
+
+/* --disk-key may come from the manager's settings, so --recovery-key overrides it. */
+static bool read_key(const char *program, const struct unlock *unlock, const char *recovery_key,
+                     struct buffer *out)
+{
+    return unlock_read(program, recovery_key ? &(struct unlock){.file = recovery_key} : unlock,
+                       out);
 }
 
 static void print_report(const struct backup_report *report)
@@ -75,10 +93,11 @@ static int report_failure(const char *program, const char *file, const struct ba
 
 static int verify_main(int argc, char **argv)
 {
-    const char *name;
+    const char *name, *recovery_key = NULL;
     scope(unlock_fini) struct unlock unlock = {0};
     bool json = false;
-    struct flag flags[1 + UNLOCK_FLAGS] = {reply_json_flag(&json)};
+    struct flag flags[2 + UNLOCK_FLAGS] = {reply_json_flag(&json),
+                                           recovery_key_flag(&recovery_key)};
     const struct arguments arguments = {.flags = flags,
                                         .flag_count = sizeof flags / sizeof *flags,
                                         .usage = "FILE",
@@ -92,9 +111,9 @@ static int verify_main(int argc, char **argv)
     struct backup_report report = {0};
     int fd, r;
 
-    unlock_flags(&unlock, flags + 1);
+    unlock_flags(&unlock, flags + 2);
     unlock_parse(argc, argv, &arguments, &unlock);
-    fd = unlock_read(argv[0], &unlock, &secret) ? open_file(argv[0], name) : -1;
+    fd = read_key(argv[0], &unlock, recovery_key, &secret) ? open_file(argv[0], name) : -1;
     if (fd < 0)
         return EXIT_FAILED;
     r = backup_verify(fd, buffer_bytes(&secret), &report);
@@ -208,14 +227,73 @@ static int report_refusal(const char *program, const char *dir, int r)
     return cli_failed(program, "%s: another process is using this directory", dir);
 }
 
+static bool opens(int fd, struct bytes secret)
+{
+    struct backup_report report = {0};
+    bool is_open = lseek(fd, 0, SEEK_SET) == 0 && backup_verify(fd, secret, &report) == 0;
+
+    backup_report_fini(&report);
+    return is_open;
+}
+
+/* Search the keys that managers have stored on this machine. *out stays empty if none fits. */
+static void find_recovery_key(int fd, const char *dir, enum key_folder folder, struct buffer *out)
+{
+    scope(text_free) char *path = key_folder_path(dir, folder);
+    scope(directory_close) DIR *listing = NULL;
+
+    (void)directory_open(path, &listing);
+    for (const char *name; out->len == 0 && (name = directory_read(listing, NULL));) {
+        scope(text_free) char *problem = NULL;
+
+        if (!text_starts_with(name, KEY_FOLDER_RECOVERY))
+            continue;
+        problem = key_folder_read(dir, folder, name, out);
+        if (problem || !opens(fd, buffer_bytes(out))) {
+            disk_secret_fini(out);
+            *out = (struct buffer){0};
+        }
+    }
+}
+
+struct restored_dir {
+    const char *path;
+    struct bytes secret;
+    const struct restore_options *options;
+};
+
+/* This is the last step before the state appears, which must never exist without its key. */
+static int prepare_restored(const void *context, struct txn *txn, char **out_problem,
+                            char **out_notes)
+{
+    const struct restored_dir *dir = context;
+    int r = storage_prepare_restored(dir->options, txn, out_problem, out_notes);
+
+    return err_up(r < 0 || *out_problem ? r : own_key_save(dir->path, false, dir->secret));
+}
+
+static int restore(int fd, const char *dir, struct bytes secret,
+                   const struct restore_options *options, struct backup_report *out)
+{
+    scope(disk_secret_fini) struct buffer own = {0};
+    int r = own_key_generate(&own);
+    const struct restored_dir restored = {dir, buffer_bytes(&own), options};
+
+    return r < 0
+               ? r
+               : backup_restore(fd, dir, secret, restored.secret, prepare_restored, &restored, out);
+}
+
 int restore_main(int argc, char **argv)
 {
     const char *names[2]; /* FILE and DIR. */
+    const char *recovery_key = NULL;
     scope(unlock_fini) struct unlock unlock = {0};
     bool json = false, is_isolated = false;
     struct restore_options options = {0};
-    struct flag flags[3 + UNLOCK_FLAGS] = {
+    struct flag flags[4 + UNLOCK_FLAGS] = {
         reply_json_flag(&json),
+        recovery_key_flag(&recovery_key),
         {"resume-copies", NULL,
          "also restore the settings that name other servers, such as backup-copy; only if the "
          "saved cluster is gone",
@@ -239,16 +317,17 @@ int restore_main(int argc, char **argv)
     struct backup_report report = {0};
     int fd, r;
 
-    unlock_flags(&unlock, flags + 3);
+    unlock_flags(&unlock, flags + 4);
     unlock_parse(argc, argv, &arguments, &unlock);
     if (is_isolated && options.resumes_copies)
         return cli_misused(argv[0],
                            "--isolated and --resume-copies: only one of them may be given");
-    fd = unlock_read(argv[0], &unlock, &secret) ? open_file(argv[0], names[0]) : -1;
+    fd = read_key(argv[0], &unlock, recovery_key, &secret) ? open_file(argv[0], names[0]) : -1;
     if (fd < 0)
         return EXIT_FAILED;
-    r = backup_restore(fd, names[1], buffer_bytes(&secret), storage_prepare_restored, &options,
-                       &report);
+    for (enum key_folder folder = 0; secret.len == 0 && folder < KEY_FOLDER_INSIDE; folder++)
+        find_recovery_key(fd, names[1], folder, &secret);
+    r = restore(fd, names[1], buffer_bytes(&secret), &options, &report);
     close(fd);
     if (r == 0 && json) {
         print_json(&report, names[0], names[1]);

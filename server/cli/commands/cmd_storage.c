@@ -22,6 +22,7 @@
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/unlock.h"
+#include "server/encryption/own_key.h"
 #include "server/system/disk_secret.h"
 #include "storage/env/disk_key.h"
 
@@ -111,7 +112,8 @@ static int print_line(void *context, struct bytes json)
 
 /* ---- reading */
 
-/* Open the directory's key, if one was given. Return false after printing an error. */
+/* Open the directory's key, with the given secret or its own. Return false after printing an error.
+ */
 static bool open_key(const char *program, const struct options *options, struct disk_key **out)
 {
     scope(disk_secret_fini) struct buffer secret = {0};
@@ -119,8 +121,14 @@ static bool open_key(const char *program, const struct options *options, struct 
 
     if (!unlock_read(program, &options->unlock, &secret))
         return false;
-    r = secret.len > 0 ? disk_key_open(options->dir, (struct bytes){secret.base, secret.len}, out)
-                       : 0;
+    if (secret.len == 0) {
+        scope(text_free) char *problem = own_key_open(options->dir, out);
+
+        if (problem)
+            cli_failed(program, "%s", problem);
+        return !problem;
+    }
+    r = disk_key_open(options->dir, buffer_bytes(&secret), out);
     if (r == DISK_KEY_REFUSED)
         cli_failed(program, "this key does not open %s/disk.key", options->dir);
     if (r < 0)

@@ -5,14 +5,19 @@
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/encryption/own_key.h"
 
 int stored_authority_open(const char *dir, struct authority **out)
 {
     scope(text_free) char *state = mem_format("%s/state", dir);
+    scope(disk_key_free) struct disk_key *key = NULL;
+    scope(text_free) char *problem = own_key_open(dir, &key);
     scope(env_free) struct env *env = NULL;
     scope(txn_abort) struct txn *txn = NULL;
     State__Settings *settings = NULL;
-    int r = env_open_readonly(state, table_names, TABLE_COUNT, NULL, &env);
+    int r = problem
+                ? err_new(-ENOKEY)
+                : env_open_readonly(state, table_names, TABLE_COUNT, key ? key->keys : NULL, &env);
 
     if (r == 0)
         r = env_read(env, &txn);

@@ -75,7 +75,7 @@ static const struct item {
     {"monitoring", "Every manager's metrics are scraped", MANAGERS, .checks = {"monitoring"}},
     {"other", "The doctor has no other finding", .sources = EVERYONE},
     {"encryption", "Managers and workers encrypt their directories", MANAGERS | WORKERS,
-     .checks = {"encryption"}, .is_optional = true},
+     .checks = {"encryption"}},
     {"faults", "Experiments cannot inject faults into machines", MANAGERS | WORKERS,
      .checks = {"faults"}, .is_optional = true},
     {"independence", .text = "The zones share no power supply, switch or host"},

@@ -64,6 +64,11 @@ int core_set_level(struct core *core, uint64_t level)
     return 0;
 }
 
+bool core_level_has(const struct core *core, uint32_t change)
+{
+    return core_level_now(core) >= change;
+}
+
 bool core_is_upgrading(const struct core *core)
 {
     return core->level.is_known && core->level.now < core->config.levels.previous;

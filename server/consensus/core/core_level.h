@@ -39,6 +39,8 @@ int core_load_level(struct core *core, struct txn *txn);
 int core_set_level(struct core *core, uint64_t level);
 /* Return the level according to the applied entries. */
 uint32_t core_level_now(const struct core *core);
+/* Return whether that level has a change of server/migrations/state/levels.h. */
+bool core_level_has(const struct core *core, uint32_t change);
 /* Return whether the level is too low to serve at. The leader then only raises it, or changes the
  * members that hold it back. */
 bool core_is_upgrading(const struct core *core);

@@ -112,6 +112,8 @@ static void send_goodbye_if_removed(struct incoming *incoming, uint64_t id)
     if (goodbye.index == 0)
         return;
     goodbye.reason = (char *)"it is no longer a member";
+    for (size_t i = 0; i < LIMIT_MANAGERS; i++)
+        goodbye.is_witnessed |= incoming->peers->departed[i] == id;
     frame.from = config->self.id;
     frame.body_case = PEER__PEER_FRAME__BODY_GOODBYE;
     frame.goodbye = &goodbye;
@@ -349,6 +351,9 @@ static void close_removed(struct peers *peers)
 void peers_set(struct peers *peers, const struct member *members, size_t count)
 {
     must(count <= LIMIT_MANAGERS);
+    for (size_t i = 0; count > 0 && i < peers->member_count; i++)
+        if (!member_find(members, count, peers->members[i].id))
+            peers->departed[peers->departed_count++ % LIMIT_MANAGERS] = peers->members[i].id;
     if (count > 0)
         memcpy(peers->members, members, count * sizeof *members);
     peers->member_count = count;

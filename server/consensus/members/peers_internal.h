@@ -38,6 +38,8 @@ struct peers {
     struct occupancy unidentified; /* The incoming connections without a Hello. */
     struct member members[LIMIT_MANAGERS];
     size_t member_count;
+    uint64_t departed[LIMIT_MANAGERS]; /* A ring of the ids that have left `members`. */
+    size_t departed_count;
     uint64_t last_join_id;    /* The id of the last join request. */
     struct log_quota refused; /* For refused handshakes. */
     unsigned references;      /* What peers_close() waits for. */

@@ -23,6 +23,7 @@ static const char CURRENT[] = "current.pem"; /* A key followed by its certificat
 static const char AUTHORITY_KEY[] = "authority.pem";
 static const char LOG_KEY[] = "logs.pem";
 static const char TEMP_FILE[] = ".draft";
+static const char *const key_files[] = {KEY, CURRENT, AUTHORITY_KEY, LOG_KEY};
 
 static char *path_of(const char *dir, const char *name)
 {
@@ -154,13 +155,19 @@ static int reencrypt_file(const char *dir, struct keyring *from, struct keyring 
 
 int credentials_reencrypt(const char *dir, struct keyring *from, struct keyring *to)
 {
-    static const char *const names[] = {KEY, CURRENT, AUTHORITY_KEY, LOG_KEY};
     int r = 0;
 
     (void)discard(dir, TEMP_FILE); /* Left by an interrupted attempt; it may contain a key. */
-    for (size_t i = 0; r == 0 && i < sizeof names / sizeof *names; i++)
-        r = reencrypt_file(dir, from, to, names[i]);
+    for (size_t i = 0; r == 0 && i < sizeof key_files / sizeof *key_files; i++)
+        r = reencrypt_file(dir, from, to, key_files[i]);
     return err_up(r);
+}
+
+void credentials_remove_keys(const char *dir)
+{
+    (void)discard(dir, TEMP_FILE);
+    for (size_t i = 0; i < sizeof key_files / sizeof *key_files; i++)
+        (void)discard(dir, key_files[i]);
 }
 
 /* ---- keys and certificates */

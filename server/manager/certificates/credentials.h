@@ -63,6 +63,8 @@ int credentials_log_key(const char *dir, struct keyring *keys, uint8_t out[SEAL_
  * touched. */
 int credentials_reencrypt(const char *dir, struct keyring *from, struct keyring *to);
 
+void credentials_remove_keys(const char *dir); /* Removes the files that contain a key. */
+
 /* The result borrows from `credentials`. */
 struct tls_files credentials_files(const struct credentials *credentials);
 

@@ -78,6 +78,8 @@ static char *start_backups(struct component_start *start)
         .runner = start->runner,
         .env = manager->store.env,
         .disk_key = manager->disk_key,
+        .manager_id = start->self->id,
+        .is_set_up = manager->options.disk.is_set_up,
     };
     char *error = backups_check(&config);
 

@@ -19,10 +19,12 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/consensus/core/core_level.h"
 #include "server/manager/dispatch/aws_start.h"
 #include "server/manager/dispatch/connect_orders.h"
 #include "server/manager/dispatch/environment_files.h"
 #include "server/manager/dispatch/secrets.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/arn/arn.h"
 #include "server/model/task/cluster_policies.h"
 #include "server/model/task/docker_labels.h"
@@ -187,6 +189,7 @@ Worker__PullResponse *dispatch_pull_response(const struct dispatch *dispatch,
     response->spread_ms = spread_ms(dispatch);
     response->successor = successor_address(dispatch);
     response->lookout = lookout_address(dispatch);
+    response->is_encryption_due = core_level_has(dispatch->core, LEVEL_ENCRYPTION);
     response->leader = leader_address(dispatch);
     response->term = dispatch->turn->term;
     return response;

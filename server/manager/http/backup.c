@@ -1,7 +1,7 @@
 /*
  * The operator's Backup operation: streams the state as a file (storage/backup.h). The receiver
  * uses the trailer to verify that the file is complete. The file is encrypted with the key sent in
- * the request (in hex), or else like the manager's own state.
+ * the request (in hex), or else as backup_key.h describes.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,9 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/manager/features/backups/backup_key.h"
 #include "server/manager/http/audit_calls.h"
+#include "server/system/disk_secret.h"
 #include "server/system/log.h"
 #include "storage/backup.h"
 #include "storage/key.h"
@@ -17,7 +19,7 @@
 enum { PIECE_BYTES = 128 << 10 };
 
 struct backup_stream {
-    struct disk_kek *lock; /* For the key sent in the request. */
+    struct backup_key key;
     struct backup *backup;
     struct buffer bytes;
     size_t sent; /* How much of `bytes` has been sent. */
@@ -28,7 +30,7 @@ static void backup_stream_free(void *context)
     struct backup_stream *backup_stream = context;
 
     backup_free(backup_stream->backup);
-    disk_kek_free(backup_stream->lock);
+    backup_key_fini(&backup_stream->key);
     buffer_fini(&backup_stream->bytes);
     free(backup_stream);
 }
@@ -60,38 +62,42 @@ static ssize_t send_more(void *context, uint64_t position, char *to, size_t max)
     return (ssize_t)left;
 }
 
-/* Return NULL if no key was sent, or if it is not valid hex. */
-static struct disk_kek *lock_from_request(const struct http_exchange *exchange)
+/* Return false if no key was sent, or if it is not valid hex. */
+static bool key_from_request(const struct http_exchange *exchange, struct backup_key *out)
 {
     const char *hex = exchange_header(exchange, "X-Cais-Disk-Key");
-    scope(buffer_fini) struct buffer secret = {0};
-    struct disk_kek *lock;
+    scope(disk_secret_fini) struct buffer secret = {0};
 
     for (; hex && hex[0] && hex[1]; hex += 2) {
         int high = key_hex_digit(hex[0]), low = key_hex_digit(hex[1]);
 
         if (high < 0 || low < 0)
-            return NULL;
+            return false;
         *buffer_extend(&secret, 1) = (uint8_t)(high << 4 | low);
     }
-    if (secret.len == 0)
-        return NULL;
-    lock = disk_kek_new((struct bytes){secret.base, secret.len}, NULL);
-    explicit_bzero(secret.base, secret.len);
-    return lock;
+    if (secret.len > 0)
+        backup_key_set(out, buffer_bytes(&secret));
+    return secret.len > 0;
 }
 
 enum MHD_Result answer_backup(struct http_exchange *exchange)
 {
     struct backup_stream *backup_stream = mem_new(struct backup_stream);
     const struct api_config *config = &exchange->api->config;
-    const struct disk_kek *lock = backup_stream->lock = lock_from_request(exchange);
+    struct backup_key *key = &backup_stream->key;
     struct MHD_Response *response;
-    int r;
+    int r =
+        key_from_request(exchange, key) ? 0 : backup_key_choose(config->env, config->disk_key, key);
 
-    if (!lock && config->disk_key)
-        lock = config->disk_key->kek;
-    r = backup_open(config->env, lock, &backup_stream->backup);
+    if (key->is_recovery_key && !key->is_exported) {
+        backup_stream_free(backup_stream);
+        return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                              "Nobody could open this backup, because the recovery key has not "
+                              "been exported. Run `cais recovery-key FILE` first, or name a key of "
+                              "your own with --disk-key.");
+    }
+    if (r == 0)
+        r = backup_open(config->env, key->kek, &backup_stream->backup);
     if (r != 0) {
         backup_stream_free(backup_stream);
         return answer_refusal(exchange, COMMAND__ERROR_CODE__ERROR_SERVER, "%s",

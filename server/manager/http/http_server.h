@@ -64,7 +64,7 @@ struct api_config {
     int socket;                    /* An already listening socket, as in listener_config. */
     /* Holds the operator's sockets, including this server's if `listen` is NULL. */
     const char *operator_dir;
-    const struct disk_key *disk_key; /* Encrypts backups; NULL for no encryption. */
+    const struct disk_key *disk_key; /* As in backup_key_choose(). */
     bool any_key;                    /* Signatures are not checked. */
     /* NULL disables HTTPS. Copied, like the rest of this struct. */
     const struct https_config *https;

@@ -4,6 +4,7 @@
 #include "server/api/acm/uses.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/api/operator/backups.h"
 #include "server/api/operator/doctor/api.h"
 #include "server/api/operator/doctor/upgrade.h"
 #include "server/migrations/state/default_group.h"
@@ -76,6 +77,18 @@ static int find_unchecked_services(struct upgrade_search *search)
     return err_up(scan.error);
 }
 
+static int find_plain_copies(struct upgrade_search *search)
+{
+    const struct backup_plan *plan = search->render->backups;
+    scope(backups_record_free) State__Backups *backups = NULL;
+    int r = table_backups(search->render->txn, &backups);
+
+    if (r == 0 && plan && plan->copy &&
+        (backups->n_backups == 0 || !backups->backups[backups->n_backups - 1]->enciphered))
+        upgrade_report(search, mem_string("backup-copy"));
+    return err_up(r);
+}
+
 const struct upgrade_change upgrade_changes[] = {
     {LEVEL_TASK_RIGHTS, find_callers_without_task_rights,
      "whoever deploys it or runs commands in it needs the rights to what its tasks get",
@@ -95,6 +108,9 @@ const struct upgrade_change upgrade_changes[] = {
     {LEVEL_DEFAULT_GROUP, find_unfiltered_mounts,
      "its security groups apply to bridge and host tasks, and a new rule admits their workers",
      "To choose those yourself, admit their groups on TCP port 2049 now (docs/reference/efs.md)."},
+    {LEVEL_ENCRYPTION, find_plain_copies,
+     "backups are encrypted, and none is copied until you have their key",
+     "Export the recovery key as soon as the level has risen (docs/guides/recovery.md)."},
     {LEVEL_UNMARKED_RECORDS, find_exposed_balancers,
      "it does not answer at floating addresses, because it is internal",
      "If clients use those, give it the tag " FLOATING_TAG "=on now."},

@@ -30,6 +30,7 @@ static const struct step {
 
     {LEVEL_DEFAULT_GROUP, .run = keep_listeners_open},
     {LEVEL_DEFAULT_GROUP, .run = keep_ports_and_mounts_open},
+    {LEVEL_ENCRYPTION, .run = keep_repositories_encryption},
     {LEVEL_UNMARKED_RECORDS, .run = store_open_default_group},
     {LEVEL_UNMARKED_RECORDS, .run = unmark_load_balancers},
     {LEVEL_UNMARKED_RECORDS, .run = unmark_certificates},

@@ -30,6 +30,10 @@ int keep_dns_for_balancers(struct apply *a);
 int keep_http_for_receivers(struct apply *a);
 int keep_http_for_service(struct apply *a, const void *record);
 
+/* ---- level_5_repositories.c */
+
+int keep_repositories_encryption(struct apply *a);
+
 /* ---- level_5.c */
 
 int store_open_default_group(struct apply *a);

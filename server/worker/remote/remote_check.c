@@ -3,6 +3,7 @@
 
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/encryption/own_key.h"
 #include "server/machine_checks/inspect.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/balancer.h"
@@ -130,7 +131,7 @@ void remote_handle_check(uv_loop_t *loop, const struct remote_listener_config *c
     check_job->serves_balancers = config->balancer && *config->balancer;
     if (check_job->is_for_doctor)
         inspect_production(check_job->inspection, "worker", config->is_encrypted,
-                           config->accepts_faults);
+                           own_key_is_inside(config->dir), config->accepts_faults);
     if (check_job->is_for_doctor && config->options)
         machine_access_inspect(config->options, check_job->inspection);
     if (check_job->is_for_doctor && check_job->serves_balancers)

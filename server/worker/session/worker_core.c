@@ -309,10 +309,13 @@ static int on_pull_response(void *context, uint64_t pull, const Worker__PullResp
 {
     struct worker_core *core = context;
     struct given_secrets secrets = {response->secrets, response->n_secrets};
-    struct list *mark = store_mark(core->store);
     struct agent_plan plan = {0};
+    struct list *mark;
     int r = 0;
 
+    if (response->is_encryption_due)
+        store_put_encryption_due(core->store);
+    mark = store_mark(core->store);
     agent_decide(core->agent, pull, response, &plan);
     if (plan.malformed)
         log_error("worker.orders_malformed count=%zu", plan.malformed);

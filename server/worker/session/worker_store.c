@@ -50,6 +50,7 @@ struct store {
     char worker_id[ARN_ID_CHARS + 1];
     uint64_t term;
     struct list changes;
+    bool is_encryption_due;
     bool reserves_space;
     size_t reserved; /* Disk space reserved for the database. */
 };
@@ -98,6 +99,13 @@ void store_put_term(struct store *store, uint64_t term)
     be64_put(value, term);
     collect(store, META, "term", value, sizeof term);
     store->term = term;
+}
+
+void store_put_encryption_due(struct store *store)
+{
+    if (!store->is_encryption_due && !env_keys(store->env))
+        collect(store, META, "encrypt", mem_zeroed(1, 1), 1);
+    store->is_encryption_due = true;
 }
 
 void store_put_managers(struct store *store, const Supervise__Managers *managers)
@@ -424,6 +432,9 @@ static int read_meta(struct store *store, bool *out_new)
     r = txn_get(txn, META, text_bytes("term"), &value);
     if (r == 0 && value.len == sizeof(uint64_t))
         store->term = be64_get(value.base);
+    if (r >= 0)
+        r = txn_get(txn, META, text_bytes("encrypt"), &value);
+    store->is_encryption_due = r == 0;
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -455,14 +466,15 @@ static int write_state(void *context, struct keyring *keys)
 }
 
 /* Call only after env_open has ensured that no other agent uses the directory. */
-static int apply_encryption(struct env *env, struct encryption *encryption)
+static int apply_encryption(struct env *env, struct encryption *encryption, bool is_due)
 {
     scope(text_free) char *incoming = incoming_of(env);
     int r = env_remove(incoming); /* Left over from an interrupted rewrite. */
 
-    return r < 0 ? err_up(r)
-                 : err_up(encryption_apply(encryption, env,
-                                           &(struct encryption_parts){write_state, NULL, env}));
+    return r < 0
+               ? err_up(r)
+               : err_up(encryption_apply(
+                     encryption, env, &(struct encryption_parts){write_state, NULL, env, is_due}));
 }
 
 int store_open(const char *dir, uint64_t seed, struct store **out)
@@ -475,7 +487,7 @@ int store_open_sealed(const char *dir, uint64_t seed, struct encryption *encrypt
 {
     scope(store_free) struct store *store = mem_new(struct store);
     scope(text_free) char *path = mem_format("%s/db", dir);
-    bool is_new;
+    bool is_new = false;
     int r;
 
     list_init(&store->changes);
@@ -483,11 +495,10 @@ int store_open_sealed(const char *dir, uint64_t seed, struct encryption *encrypt
         return err_new(-errno);
     r = env_open_sealed(path, map_first, names, DATABASES,
                         encryption ? encryption_keys(encryption) : NULL, &store->env);
+    if (r == 0)
+        r = read_meta(store, &is_new);
     if (r == 0 && encryption)
-        r = apply_encryption(store->env, encryption);
-    if (r < 0)
-        return err_up(r);
-    r = read_meta(store, &is_new);
+        r = apply_encryption(store->env, encryption, is_new || store->is_encryption_due);
     if (r == 0 && is_new)
         r = create_meta(store, seed);
     if (r < 0)

@@ -45,6 +45,7 @@ uint64_t store_term(const struct store *store);
 
 /* Buffer changes. Each function copies its arguments. */
 void store_put_term(struct store *store, uint64_t term);
+void store_put_encryption_due(struct store *store); /* The next start encrypts the directory. */
 void store_put_managers(struct store *store, const Supervise__Managers *managers);
 void store_put_credentials(struct store *store, const Supervise__Credentials *credentials);
 void store_put_task(struct store *store, const Supervise__Task *task);

@@ -60,6 +60,8 @@ int apply_replace_authority(struct apply *a, const void *message)
         r = join_tokens_revoke(a);
     if (r == 0)
         r = issuer_keys_delete(a);
+    if (r == 0)
+        r = recovery_key_delete(a);
     return r < 0 ? err_up(r) : err_up(access_keys_delete_all(a));
 }
 

@@ -19,6 +19,7 @@
 #include "server/api/operator/services/condition.h"
 #include "server/api/state/zones.h"
 #include "server/base/text.h"
+#include "server/migrations/state/levels.h"
 
 enum { HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS, EXPIRY_WARNING_DAYS = 21 };
 
@@ -95,6 +96,33 @@ static void inspect_age(const struct render *render, const char *what, uint64_t 
                        (render->now_ms - newest_ms) / HOUR_MS);
 }
 
+static void inspect_backup_keys(const struct render *render, const State__Backups *backups,
+                                Operator__Inspection *inspection)
+{
+    static const struct finding_kind unexported = {
+        SEVERITY_RISK, "backup",
+        "Run `cais recovery-key FILE`, and keep that file away from the cluster."};
+    static const struct finding_kind plain = {
+        SEVERITY_RISK, "encryption",
+        "A manager with a backup-schedule removes its own after the next backup. Delete the copies "
+        "yourself if backup-copy no longer names their place."};
+    bool is_key_used = backups->n_backups == 0;
+    size_t plain_count = 0;
+
+    if (settings_are_before(render->settings, LEVEL_ENCRYPTION))
+        return;
+    for (size_t i = 0; i < backups->n_backups; i++) {
+        is_key_used = backups->backups[i]->uses_recovery_key || !backups->backups[i]->enciphered;
+        plain_count += !backups->backups[i]->enciphered;
+    }
+    if (is_key_used && !backups->is_key_exported)
+        inspection_add(inspection, &unexported, NULL,
+                       "only the managers have the key of the backups");
+    if (plain_count > 0)
+        inspection_add(inspection, &plain, NULL, "%zu of the scheduled backups %s not encrypted",
+                       plain_count, plain_count == 1 ? "is" : "are");
+}
+
 static int inspect_backups(const struct render *render, Operator__Inspection *inspection)
 {
     static const struct finding_kind unscheduled = {SEVERITY_RISK, "backup",
@@ -108,6 +136,7 @@ static int inspect_backups(const struct render *render, Operator__Inspection *in
 
     if (r < 0)
         return err_up(r);
+    inspect_backup_keys(render, backups, inspection);
     if (!render->backups || !render->backups->text ||
         backup_plan_next(render->backups, render->now_ms) == BACKUP_NEVER) {
         inspection_add(inspection, &unscheduled, NULL, "no backups are scheduled");

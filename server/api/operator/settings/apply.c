@@ -4,6 +4,7 @@
 #include "server/api/ec2/map/map_encryption.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/operator/backups.h"
 #include "server/api/operator/settings/api.h"
 #include "server/api/state/apply_internal.h"
 #include "server/base/text.h"
@@ -36,6 +37,13 @@ static bool is_valid_report(const Operator__ManagerSettings *report)
            are_valid(report->flags, report->n_flags) && are_valid(report->active, report->n_active);
 }
 
+static bool sets_backup_copy(const Command__ChangeSettings *body)
+{
+    return body->request_case == COMMAND__CHANGE_SETTINGS__REQUEST_UPDATE_SETTINGS &&
+           setting_value_in(body->update_settings->set, body->update_settings->n_set,
+                            "backup-copy");
+}
+
 int apply_change_settings(struct apply *a, const void *message)
 {
     const Command__ChangeSettings *body = message;
@@ -53,6 +61,9 @@ int apply_change_settings(struct apply *a, const void *message)
         stored_settings_report(stored, body->report_settings);
     else
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command is malformed.");
+    r = sets_backup_copy(body) ? recovery_key_check_copies(a, stored) : 0;
+    if (r != 0)
+        return out_up(r);
     r = table_put_at(a->txn, &stored_settings_table, key_text(STORED_SETTINGS_KEY), stored);
     return err_up(r < 0 ? r : map_update_encryption(a, encryption));
 }

@@ -18,6 +18,7 @@ const struct setting setting_catalog[] = {
     {"registry-login", PART_FILE},
     {"registry-authority", PART_FILE},
     {.name = "registry-name"},
+    {"registry-encryption", .default_value = "none"},
     {"s3", .is_server = true},
     {"s3-keys", PART_FILE},
     {"s3-authority", PART_FILE},

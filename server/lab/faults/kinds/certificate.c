@@ -11,7 +11,10 @@
 
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/cli/connection/stored_authority.h"
+#include "server/encryption/encryption.h"
+#include "server/encryption/own_key.h"
 #include "server/lab/daemon.h"
 #include "server/lab/faults/kinds/kinds.h"
 #include "server/net/tls/pem.h"
@@ -47,6 +50,21 @@ static int read_identity(const char *dir, const char *name, struct buffer *out)
     return err_up(file_read(path, SIZE_MAX, out));
 }
 
+static int decrypt_current(const char *dir, struct buffer *text)
+{
+    scope(disk_key_free) struct disk_key *key = NULL;
+    scope(text_free) char *problem = own_key_open(dir, &key);
+    scope(sealer_free) struct sealer *sealer = NULL;
+    scope(buffer_fini) struct buffer sealed = *text;
+
+    *text = (struct buffer){0};
+    if (problem || !key)
+        return err_new(-ENOKEY);
+    sealer = sealer_new(key->keys);
+    return err_up(sealer_unseal_to(sealer, text_bytes("current.pem"), buffer_bytes(&sealed), text));
+}
+
+/* The manager encrypts the file when it starts. */
 static int write_identity(const char *dir, const struct buffer *text)
 {
     scope(text_free) char *temp_path = mem_format("%s/identity/.draft", dir);
@@ -64,6 +82,8 @@ static int expire_manager(const struct authority *authority, const char *dir)
 
     if (r == -ENOENT)
         r = read_identity(dir, "cert.pem", &current);
+    else if (r == 0 && !text_starts_with(buffer_text(&current), "-----BEGIN "))
+        r = decrypt_current(dir, &current);
     if (r < 0)
         return err_up(r);
     authority_request(&next, &request);
@@ -96,9 +116,11 @@ static int replace_credentials(const struct authority *authority, struct store *
 
 static int expire_worker(const struct authority *authority, const char *dir)
 {
+    scope(encryption_fini) struct encryption encryption = {.program = "worker", .dir = dir};
+    scope(text_free) char *problem = encryption_unlock(&encryption);
     scope(store_free) struct store *store = NULL;
     Supervise__Credentials *credentials = NULL;
-    int r = store_open(dir, uv_hrtime(), &store);
+    int r = problem ? err_new(-ENOKEY) : store_open_sealed(dir, uv_hrtime(), &encryption, &store);
 
     if (r == 0)
         r = store_get_credentials(store, &credentials);

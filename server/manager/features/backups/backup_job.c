@@ -39,6 +39,15 @@ bool backup_job_report_made(struct backup_job *job, State__Backup *made)
     return call(job, &report);
 }
 
+bool backup_job_offer_key(struct backup_job *job, char *recovery_key)
+{
+    Command__ReportBackup report = COMMAND__REPORT_BACKUP__INIT;
+
+    report.what_case = COMMAND__REPORT_BACKUP__WHAT_RECOVERY_KEY;
+    report.recovery_key = recovery_key;
+    return call(job, &report);
+}
+
 bool backup_job_report_files(struct backup_job *job, Command__ReportBackup__WhatCase what,
                              const char *place, const struct name_list *files)
 {

@@ -21,12 +21,13 @@ struct backup_job {
 
 extern const struct controller_type backup_job_type;
 
-/* The next three functions wait for the cluster and are called from step(). They return false if
+/* The next four functions wait for the cluster and are called from step(). They return false if
  * the call was refused or its outcome is unknown. */
 
 /* Wait until this manager's tables contain everything acknowledged so far. */
 bool backup_job_catch_up(struct backup_job *job);
 bool backup_job_report_made(struct backup_job *job, State__Backup *made);
+bool backup_job_offer_key(struct backup_job *job, char *recovery_key);
 /* `what` is "kept" or "copies". */
 bool backup_job_report_files(struct backup_job *job, Command__ReportBackup__WhatCase what,
                              const char *place, const struct name_list *files);

@@ -12,7 +12,7 @@ struct backup_plan; /* server/api/operator/backups.h */
 struct backup_options {
     const char *schedule;
     const char *dir; /* NULL means "backups" in the manager's directory. */
-    /* File with the backup key. If NULL, backups are encrypted like the manager's disk. */
+    /* File with the backup key. If NULL, backup_key_choose() decides. */
     const char *key;
     const char *copy;
     const char *rclone_config;

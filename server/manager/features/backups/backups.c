@@ -2,19 +2,24 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "proto/codec/message.h"
 #include "server/base/must.h"
+#include "server/base/text.h"
+#include "server/encryption/key_folder.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/backups/backup_directory.h"
 #include "server/manager/features/backups/backup_job.h"
+#include "server/manager/features/backups/backup_key.h"
 #include "server/manager/features/backups/backup_target.h"
 #include "server/manager/features/prometheus/exposition.h"
 #include "server/system/disk_secret.h"
 #include "server/system/log.h"
 #include "server/system/program_path.h"
+#include "server/system/random_bytes.h"
 
 #define YEAR_MS                                                                                    \
     (UINT64_C(366) * 24 * 60 * 60 * 1000) /* How far back to search for a missed due time. */
@@ -33,6 +38,7 @@ struct backups {
     /* Used only by `maker`. */
     /* A backup that is written but not yet accepted or rejected, or NULL. */
     State__Backup *pending;
+    char stored_key[GENERATED_SECRET_CHARS + 1]; /* The last one for store_recovery_key(). */
 };
 
 /* Return the time after which due times need a backup. If the cluster has no backup yet, a recorded
@@ -102,9 +108,9 @@ static char *resolve_pending(struct backups *backups, const State__Backups *know
     return problem;
 }
 
-/* Read the key file into *out, which the caller frees; does nothing if none is configured. The file
- * is read for each backup, so that the operator can change the key at any time. */
-static char *read_key(const struct backup_options *options, struct disk_kek **out)
+/* Read the key file into *out; does nothing if none is configured. The file is read for each
+ * backup, so that the operator can change the key at any time. */
+static char *read_key(const struct backup_options *options, struct backup_key *out)
 {
     scope(disk_secret_fini) struct buffer secret = {0};
     scope(text_free) char *problem = NULL;
@@ -114,23 +120,92 @@ static char *read_key(const struct backup_options *options, struct disk_kek **ou
     problem = disk_secret_read(options->key, NULL, &secret);
     if (problem)
         return mem_format("--backup-key: %s", problem);
-    *out = disk_kek_new((struct bytes){secret.base, secret.len}, NULL);
+    backup_key_set(out, buffer_bytes(&secret));
     return NULL;
+}
+
+static bool create_recovery_key(struct backups *backups)
+{
+    char key[GENERATED_SECRET_CHARS + 1];
+    bool is_created = generated_secret_create(random_bytes, key) == 0 &&
+                      backup_job_offer_key(&backups->maker, key);
+
+    explicit_bzero(key, sizeof key);
+    return is_created && backup_job_catch_up(&backups->maker);
+}
+
+static char *choose_key(struct backups *backups, struct backup_key *out)
+{
+    const struct backups_config *config = &backups->config;
+    int r;
+
+    if (config->options->key)
+        return read_key(config->options, out);
+    r = backup_key_choose(config->env, config->disk_key, out);
+    if (r == 0 && out->is_recovery_key && !out->kek && create_recovery_key(backups))
+        r = backup_key_choose(config->env, config->disk_key, out);
+    if (r < 0)
+        return mem_format("cannot read the state: %s", strerror(-r));
+    return out->is_recovery_key && !out->kek ? mem_string("cannot create the recovery key") : NULL;
 }
 
 static char *take_backup(struct backups *backups, uint64_t due_ms)
 {
-    scope(disk_kek_free) struct disk_kek *own = NULL;
-    char *problem = read_key(backups->config.options, &own);
-    const struct disk_key *disk_key = backups->config.disk_key;
-    const struct disk_kek *lock = !own && disk_key ? disk_key->kek : own;
+    scope(backup_key_fini) struct backup_key key = {0};
+    char *problem = choose_key(backups, &key);
     uint64_t now_ms = core_loop_wall_ms();
 
     if (!problem)
-        problem = backup_directory_write(&backups->directory, backups->config.env, lock,
+        problem = backup_directory_write(&backups->directory, backups->config.env, key.kek,
                                          now_ms > due_ms ? now_ms : due_ms, &backups->pending);
-    if (!problem)
-        backups->pending->due_ms = due_ms;
+    if (problem)
+        return problem;
+    backups->pending->due_ms = due_ms;
+    backups->pending->uses_recovery_key = key.is_recovery_key;
+    return NULL;
+}
+
+/* Store the recovery key beside the manager's own, where `cais restore` finds it if no state is
+ * left to export it from. An operator who supplies the disk key wants no key on this disk. */
+static void store_recovery_key(struct backups *backups, const char *key)
+{
+    const struct backups_config *config = &backups->config;
+    scope(text_free) char *name = key_folder_recovery_name(config->manager_id);
+    int r = config->disk_key
+                ? key_folder_erase(config->manager_dir, KEY_FOLDER_MACHINE, name)
+                : key_folder_write(config->manager_dir, config->is_set_up, name, text_bytes(key));
+
+    if (r < 0)
+        log_warning("backup.key_unstored error=\"%s\"", strerror(-r));
+    snprintf(backups->stored_key, sizeof backups->stored_key, "%s", key);
+}
+
+/* Remove this manager's plain backups once the cluster has an encrypted one. Otherwise a manager
+ * that never leads again would keep them. */
+static char *remove_plain(struct backups *backups, const State__Backups *known)
+{
+    scope(backup_names_fini) struct backup_names kept = {.cluster = backups->directory.cluster};
+    bool has_removed = false;
+    char *problem = NULL;
+
+    if (!*known->recovery_key || known->n_backups == 0 ||
+        !known->backups[known->n_backups - 1]->enciphered)
+        return NULL;
+    for (size_t i = 0; !problem && i < known->n_backups; i++) {
+        const State__Backup *backup = known->backups[i];
+
+        if (!text_equals(backup->manager, backups->directory.manager) ||
+            !text_equals(backup->directory, backups->path))
+            continue;
+        if (backup->enciphered)
+            backup_names_add(&kept, backup->name);
+        else
+            problem = backup_directory_remove(&backups->directory, backup->name);
+        has_removed |= !backup->enciphered;
+    }
+    if (has_removed && !problem)
+        backup_job_report_files(&backups->maker, COMMAND__REPORT_BACKUP__WHAT_KEPT, backups->path,
+                                &kept.complete);
     return problem;
 }
 
@@ -161,10 +236,12 @@ static char *maker_step(struct backup_job *job, const State__Backups *known)
 
     if (now_ms < backups->started_ms) /* The clock was set back. */
         backups->started_ms = now_ms;
+    if (*known->recovery_key && !text_equals(known->recovery_key, backups->stored_key))
+        store_recovery_key(backups, known->recovery_key);
     if (backups->pending)
         return resolve_pending(backups, known);
     if (!job->controller.is_leader || due_now(backups, known) == BACKUP_NEVER)
-        return NULL;
+        return remove_plain(backups, known);
     return take_if_still_due(backups);
 }
 
@@ -190,6 +267,17 @@ static char *copy(struct backups *backups, const State__Backup *backup)
     return problem;
 }
 
+/* Report this only once, so that the job does not back off, and copies as soon as it may. */
+static char *refuse_unexported(const State__Backups *known)
+{
+    static const char reason[] = "nobody could open it, because the recovery key has not been "
+                                 "exported: run `cais recovery-key FILE`";
+
+    return known->copy_failure && text_equals(known->copy_failure->reason, reason)
+               ? NULL
+               : mem_string(reason);
+}
+
 static char *copier_step(struct backup_job *job, const State__Backups *known)
 {
     struct backups *backups = list_entry(job, struct backups, copier);
@@ -199,6 +287,8 @@ static char *copier_step(struct backup_job *job, const State__Backups *known)
     if (!newest || strcmp(newest->manager, job->manager) != 0 || !*newest->directory ||
         strcmp(newest->copy, backups->plan.copy) == 0)
         return NULL;
+    if (newest->uses_recovery_key && !known->is_key_exported)
+        return refuse_unexported(known);
     backups->copying_ms = newest->made_ms;
     problem = copy(backups, newest);
     backups->copying_ms = 0;
@@ -225,7 +315,7 @@ static char *directory_path(const struct backups_config *config)
 static char *check_prerequisites(const struct backups_config *config)
 {
     const struct backup_options *options = config->options;
-    scope(disk_kek_free) struct disk_kek *lock = NULL;
+    scope(backup_key_fini) struct backup_key key = {0};
     scope(text_free) char *rclone = program_path("rclone");
     scope(text_free) char *path = directory_path(config);
 
@@ -236,7 +326,7 @@ static char *check_prerequisites(const struct backups_config *config)
     if (options->rclone_config && access(options->rclone_config, R_OK) < 0)
         return mem_format("--backup-rclone-config: %s: %s", options->rclone_config,
                           strerror(errno));
-    return read_key(options, &lock);
+    return read_key(options, &key);
 }
 
 /* Warn early: the first backup may be half a day away, and this manager may not lead for months. */
@@ -271,10 +361,6 @@ static void add_copier(struct backups *backups)
     const struct backups_config *config = &backups->config;
     const struct backup_options *options = config->options;
 
-    if (!options->key && !config->disk_key)
-        log_warning("backup.copies_plain to=\"%s\" help=\"anyone who can read the copies has the "
-                    "cluster's secrets and keys: set backup-key\"",
-                    options->copy);
     backups->target = (struct backup_target){options->copy, options->rclone_config, config->cluster,
                                              (uint64_t)options->copy_timeout_s * 1000,
                                              &backups->copier.controller.is_stopping};

@@ -24,7 +24,9 @@ struct backups_config {
     const char *manager_dir, *manager, *cluster;
     struct runner *runner; /* The controllers are added to it. */
     struct env *env;
-    const struct disk_key *disk_key; /* NULL if the manager's disk is not encrypted. */
+    const struct disk_key *disk_key; /* As in backup_key_choose(). */
+    uint64_t manager_id;
+    bool is_set_up; /* As in struct disk_options. */
 };
 
 /* Return NULL, or an error message about `options` and `manager_dir` that the caller frees. */

@@ -6,10 +6,12 @@
 #include "server/api/kit/resource.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
+#include "server/api/operator/settings/stored.h"
 #include "server/api/state/deletions.h"
 #include "server/api/state/quota.h"
 #include "server/api/text.h"
 #include "server/base/text.h"
+#include "server/migrations/state/levels.h"
 #include "server/services/ecr/api/api.h"
 #include "server/services/ecr/api/describe.h"
 #include "server/services/ecr/api/names.h"
@@ -38,6 +40,25 @@ static int find(struct apply *a, const char *registry_id, const char *name, Stat
 }
 
 /* ---- CreateRepository, DeleteRepository */
+
+/* Cais encrypts no images, so only the operator can say that they are. */
+static int declare_encrypted(struct apply *a, State__Repository *record)
+{
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    const Operator__StoredSetting *setting;
+    int r = stored_settings_get(a->txn, &stored);
+
+    if (r < 0 || apply_is_before(a, LEVEL_ENCRYPTION))
+        return err_up(r);
+    setting = stored_settings_find(stored, "registry-encryption");
+    if (!setting || !*setting->value || text_equals(setting->value, "none"))
+        return apply_refuse(
+            a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+            "encryptionConfiguration: Cais does not encrypt images. If the registry's "
+            "storage is encrypted, run `cais settings set registry-encryption=disks`.");
+    record->is_encrypted = true;
+    return 0;
+}
 
 static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
 {
@@ -77,7 +98,9 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
         text_equals(request->encryption_configuration->encryption_type, "KMS"))
         text_set(&record->kms_key,
                  text_or(request->encryption_configuration->kms_key, "alias/aws/ecr"));
-    r = tags_change(a, NULL, record, request);
+    r = request->encryption_configuration ? declare_encrypted(a, record) : 0;
+    if (r == 0)
+        r = tags_change(a, NULL, record, request);
     if (r != 0)
         return out_up(r);
     response.repository = repository_describe(settings, record);

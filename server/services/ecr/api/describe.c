@@ -4,6 +4,7 @@
 
 #include "proto/codec/message.h"
 #include "server/base/mem.h"
+#include "server/migrations/state/levels.h"
 #include "server/services/ecr/api/names.h"
 
 bool registry_is_own(const State__Settings *settings, const char *registry_id)
@@ -37,6 +38,8 @@ Ecr__Repository *repository_describe(const State__Settings *settings,
     ecr__image_scanning_configuration__init(out->image_scanning_configuration);
     out->image_scanning_configuration->has_scan_on_push = true;
     out->image_scanning_configuration->scan_on_push = record->scan_on_push;
+    if (!record->is_encrypted && !settings_are_before(settings, LEVEL_ENCRYPTION))
+        return out;
     out->encryption_configuration = mem_new(Ecr__EncryptionConfiguration);
     ecr__encryption_configuration__init(out->encryption_configuration);
     out->encryption_configuration->encryption_type =
