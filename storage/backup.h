@@ -79,8 +79,8 @@ typedef int backup_prepare(const void *context, struct txn *txn, char **out_prob
  *
  * The state belongs to no manager yet and has no log; see log_restored_get(). Its term is
  * BACKUP_TERMS above the backup's, so that nobody obeys orders issued after the backup. `fd` must
- * be a regular file. `secret` decrypts the backup, and `dir_secret`, unless it is empty, encrypts
- * the directory. */
+ * be a regular file. If the backup is encrypted with `secret`, so is the directory, with
+ * `dir_secret`. */
 int backup_restore(int fd, const char *dir, struct bytes secret, struct bytes dir_secret,
                    backup_prepare *prepare, const void *context, struct backup_report *out);
 

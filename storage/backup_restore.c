@@ -142,9 +142,8 @@ static int build(struct restore *restore, int fd, struct backup_report *report)
 
     if (mkdir(restore->incoming, 0700) < 0)
         return err_new(-errno);
-    r = restore->dir_secret.len > 0
-            ? disk_key_create(restore->dir, restore->dir_secret, NULL, &restore->key)
-            : 0;
+    r = report->sealed ? disk_key_create(restore->dir, restore->dir_secret, NULL, &restore->key)
+                       : 0;
     if (r == 0)
         r = snapshot_writer_open(restore->incoming, MAP_BYTES, true,
                                  restore->key ? restore->key->keys : NULL, &restore->writer);

@@ -36,6 +36,8 @@ def test_forth_and_back_and_forth(tmp_path, old):
             writer.wait_for(5)
         service.grow(NEW, old)
         service.worker("w11", NEW)
+        service.worker("w12", NEW, "--decipher")  # The new version has created it.
+        harness.wait_until("it is decrypted", lambda: not any((cluster.path / "w12" / name).exists() for name in ("disk.key", "key-name")))
         service.worker("w12", old)
         for name in ("m1", "m3"):
             replace(cluster, name, old)

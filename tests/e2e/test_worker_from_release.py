@@ -14,7 +14,8 @@ WORKERS = ("w11", "w12")
 
 def start(cluster, name, program):
     cluster.programs[name] = program
-    cluster.worker(name, "--runtime", "runc", "--token-file", cluster.path / "m1" / "worker.token")
+    plain = ["--decipher"] * (program == harness.CAIS)  # The previous release cannot find a worker's own key.
+    cluster.worker(name, "--runtime", "runc", "--token-file", cluster.path / "m1" / "worker.token", *plain)
 
 
 def place(cluster, image):

@@ -99,12 +99,12 @@ class Service:
             {"name": "web", "image": "process", "memory": 64, "command": ["/bin/sh", "-c", "echo here; exec sleep 1000"]}])
         self.ecs.create_service(serviceName="web", taskDefinition="web", desiredCount=0)
 
-    def worker(self, name, program):
+    def worker(self, name, program, *more):
         """Start or restart the worker with that program."""
         if name in self.cluster.workers:
             self.cluster.kill_worker(name)
         self.cluster.programs[name] = program
-        self.cluster.worker(name, "--runtime", "process", "--token-file", self.cluster.path / "m1" / "worker.token")
+        self.cluster.worker(name, "--runtime", "process", "--token-file", self.cluster.path / "m1" / "worker.token", *more)
 
     def running(self):
         """Task id -> its worker."""

@@ -45,6 +45,27 @@ TEST(it_opens_by_its_secret)
     keyring_return_sealer(other);
 }
 
+#define DIGITS "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcde"
+
+static const struct {
+    const char *text;
+    bool is_generated;
+} secrets[] = {
+    {GENERATED_SECRET_PREFIX DIGITS "f", true},
+    {"  " GENERATED_SECRET_PREFIX DIGITS "f\r", true}, /* Pasted. */
+    {"  " GENERATED_SECRET_PREFIX DIGITS, false},      /* Too short. */
+    {GENERATED_SECRET_PREFIX DIGITS "g", false},
+    {"a passphrase " DIGITS, false},
+    {"", false},
+};
+
+TEST(only_a_whole_generated_secret_goes_unstretched, .rows = ROWS(secrets))
+{
+    const struct bytes secret = {secrets[_i].text, strlen(secrets[_i].text)};
+
+    ck_assert_int_eq(generated_secret_find(secret) != NULL, secrets[_i].is_generated);
+}
+
 TEST(a_damaged_key_file_is_detected)
 {
     scope(disk_key_free) struct disk_key *key = NULL;

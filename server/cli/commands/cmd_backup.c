@@ -269,7 +269,9 @@ static int prepare_restored(const void *context, struct txn *txn, char **out_pro
     const struct restored_dir *dir = context;
     int r = storage_prepare_restored(dir->options, txn, out_problem, out_notes);
 
-    return err_up(r < 0 || *out_problem ? r : own_key_save(dir->path, false, dir->secret));
+    if (r < 0 || *out_problem || !disk_key_exists(dir->path))
+        return err_up(r);
+    return err_up(own_key_save(dir->path, false, dir->secret));
 }
 
 static int restore(int fd, const char *dir, struct bytes secret,
