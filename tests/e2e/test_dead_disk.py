@@ -153,7 +153,7 @@ class Disk:
         path.rename(aside)
         path.mkdir()
         self.mount(path)
-        shutil.copytree(aside, path, dirs_exist_ok=True, ignore=shutil.ignore_patterns("*.sock", "*.pipe"))
+        shutil.copytree(aside, path, symlinks=True, dirs_exist_ok=True, ignore=shutil.ignore_patterns("*.sock", "*.pipe"))
         shutil.rmtree(aside)
         subprocess.run(["sync", "--file-system", path], check=True)  # Other lanes' labs must keep their unsynced writes.
 

@@ -31,7 +31,7 @@ def mount_small(path):
                           timeout=HANG_S)
     if done.returncode != 0:
         pytest.skip(f"no file system can be mounted here: {done.stderr.strip()}")
-    shutil.copytree(aside, path, dirs_exist_ok=True, ignore=shutil.ignore_patterns("*.sock", "*.pipe"))
+    shutil.copytree(aside, path, symlinks=True, dirs_exist_ok=True, ignore=shutil.ignore_patterns("*.sock", "*.pipe"))
     shutil.rmtree(aside)
 
 
