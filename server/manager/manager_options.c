@@ -511,7 +511,7 @@ char *manager_options_check_settings(const struct manager_options *options)
 {
     static char *(*const checks[])(const struct manager_options *) = {
         check_registry, check_s3,   check_prometheus, check_https,
-        check_clients,  check_acme, check_rds, check_task_encryption};
+        check_clients,  check_acme, check_rds,        check_task_encryption};
     char *error = backup_options_plan(&options->backup, NULL);
 
     for (size_t i = 0; i < sizeof checks / sizeof *checks && !error; i++)

@@ -2,9 +2,9 @@
  * Counts each service's tasks and each zone's workers, for /metrics. Every manager counts in its
  * own tables, so the figures are available even without a leader.
  *
- * /metrics may be requested often, and a count reads all services. So the text is cached for up to a
- * minute while the tables are unchanged, and while they change, counting takes at most a twentieth
- * of the time.
+ * /metrics may be requested often, and a count reads all services. So the text is cached for up to
+ * a minute while the tables are unchanged, and while they change, counting takes at most a
+ * twentieth of the time.
  */
 #pragma once
 
