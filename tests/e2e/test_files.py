@@ -63,6 +63,10 @@ def files(lab, tmp_path_factory):
     return Files(lab, container_images.make_image(tmp_path_factory.mktemp("image") / "i", {"Volumes": {"/site": {}}}, [own]))
 
 
+def tasks_in_memory(worker):
+    return set(os.listdir(worker / "memory")) - {"certificates"}  # Those are the load balancer's.
+
+
 def tar_of(*entries):
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w") as tar:
@@ -127,7 +131,7 @@ def test_secrets_stay_off_the_disk_outlive_the_agent_and_go_with_the_task(files,
     assert [path for path, content in on_disk.items() if secret.encode() in content] == []
     for arn in arns:
         files.ecs.stop_task(task=arn)
-    wait_until("nothing is in memory", lambda: not os.listdir(worker / "memory"))
+    wait_until("nothing is in memory", lambda: not tasks_in_memory(worker))
     assert f"{worker}/tasks" not in pathlib.Path("/proc/mounts").read_text()
 
 
@@ -159,7 +163,7 @@ def test_a_value_that_is_missing_forbidden_or_too_large_stops_the_start(files, l
                                (files.register("true", {"file:/x?mode:0": bytes(35 * PART)}), "at most 2 MiB"),
                                (files.register("true", {"V": b"\0"}), "a variable must be text")):
         assert reason in files.wait(files.start(definition)).raw["stoppedReason"]
-    wait_until("nothing is in memory", lambda: not os.listdir(lab.directory / "w1/memory"))
+    wait_until("nothing is in memory", lambda: not tasks_in_memory(lab.directory / "w1"))
 
 
 @pytest.mark.parametrize("names, reason", [

@@ -20,9 +20,9 @@ int backup_key_choose(struct env *env, const struct disk_key *disk_key, struct b
     bool has_level;
     int r = read_stale(env, &txn);
 
-    if (r == 0)
+    if (r >= 0)
         r = table_backups(txn, &backups);
-    if (r == 0)
+    if (r >= 0)
         r = table_settings(txn, &settings);
     if (r < 0)
         return err_up(r);
