@@ -24,15 +24,15 @@ void occupancy_init(struct occupancy *occupancy)
 }
 
 /* Return an IPv4 address in its mapped form, or an IPv6 address's network. */
-static struct in6_addr address_of(const struct sockaddr_storage *from)
+static struct in6_addr address_of(const struct sockaddr *from)
 {
     struct in6_addr address = {0};
 
-    if (from->ss_family == AF_INET) {
+    if (from->sa_family == AF_INET) {
         memset(address.s6_addr + MAPPED_AT - 2, 0xff, 2);
         memcpy(address.s6_addr + MAPPED_AT, &((const struct sockaddr_in *)from)->sin_addr,
                sizeof(struct in_addr));
-    } else if (from->ss_family == AF_INET6) {
+    } else if (from->sa_family == AF_INET6) {
         const struct in6_addr *six = &((const struct sockaddr_in6 *)from)->sin6_addr;
 
         memcpy(&address, six, IN6_IS_ADDR_V4MAPPED(six) ? sizeof address : NETWORK_BYTES);
@@ -40,10 +40,18 @@ static struct in6_addr address_of(const struct sockaddr_storage *from)
     return address;
 }
 
-static struct occupancy_client *ensure_client(struct occupancy *occupancy, struct in6_addr address)
+size_t occupancy_bucket(const struct sockaddr *from)
 {
-    const uint64_t hash = fnv_bytes(FNV_BASIS, (struct bytes){&address, sizeof address});
-    struct list *bucket = &occupancy->buckets[hash % OCCUPANCY_BUCKETS];
+    const struct in6_addr address = address_of(from);
+
+    return fnv_bytes(FNV_BASIS, (struct bytes){&address, sizeof address}) % OCCUPANCY_BUCKETS;
+}
+
+static struct occupancy_client *ensure_client(struct occupancy *occupancy,
+                                              const struct sockaddr *from)
+{
+    const struct in6_addr address = address_of(from);
+    struct list *bucket = &occupancy->buckets[occupancy_bucket(from)];
     struct occupancy_client *client;
 
     list_each (link, bucket) {
@@ -62,7 +70,7 @@ static struct occupancy_client *ensure_client(struct occupancy *occupancy, struc
 void occupancy_add(struct occupancy *occupancy, struct occupant *occupant,
                    const struct sockaddr_storage *from)
 {
-    occupant->client = ensure_client(occupancy, address_of(from));
+    occupant->client = ensure_client(occupancy, (const struct sockaddr *)from);
     list_append(&occupant->client->occupants, &occupant->link);
     occupant->client->count++;
     occupancy->count++;

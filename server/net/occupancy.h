@@ -31,6 +31,9 @@ struct occupancy {
 
 void occupancy_init(struct occupancy *occupancy);
 
+/* Return a number below OCCUPANCY_BUCKETS that is the same for all addresses of a client. */
+size_t occupancy_bucket(const struct sockaddr *from);
+
 /* Borrows `occupant` until it is removed. */
 void occupancy_add(struct occupancy *occupancy, struct occupant *occupant,
                    const struct sockaddr_storage *from);

@@ -354,7 +354,8 @@ struct reply {
     char *body; /* NUL-terminated; free it. */
 };
 
-static int dial(void)
+/* `from` may be NULL. */
+static int dial_from(const struct sockaddr_in *from)
 {
     struct sockaddr_in to = {.sin_family = AF_INET,
                              .sin_addr.s_addr = htonl(INADDR_LOOPBACK),
@@ -366,8 +367,15 @@ static int dial(void)
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
     /* Head and body are separate writes. */
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    if (from)
+        ck_assert_int_eq(bind(fd, (const struct sockaddr *)from, sizeof *from), 0);
     ck_assert_int_eq(connect(fd, (const struct sockaddr *)&to, sizeof to), 0);
     return fd;
+}
+
+static int dial(void)
+{
+    return dial_from(NULL);
 }
 
 static void send_all(int fd, const char *text, size_t len)

@@ -1,5 +1,6 @@
 /* Tests handling common to all requests: HTTP, headers, limits, disconnects and shutdown. */
 #include <poll.h>
+#include <sched.h>
 #include <sys/resource.h>
 
 #include "proto/limits/api.h"
@@ -154,6 +155,34 @@ TEST(only_small_bodies_are_accepted_while_others_fill_the_budget)
     ck_assert_ecs_refused("CreateCluster", large, "ThrottlingException", "Rate exceeded");
     json_decref(ecs_ok("CreateCluster", "{}"));
     ck_assert_uint_eq(world.api->body_bytes, LIMIT_API_BODIES_BYTES);
+}
+
+TEST(a_client_that_holds_unfinished_bodies_leaves_space_for_another)
+{
+    enum { HELD = 48, BODY_BYTES = 1 << 20 };
+    const struct sockaddr_in other = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(0x7f000002)};
+    scope(text_free) char *body = mem_format("%*s", BODY_BYTES, "{}");
+    scope(text_free) char *head =
+        mem_format(POST GOOD "Host: localhost\r\nContent-Length: %d\r\n\r\n", BODY_BYTES);
+    struct reply reply;
+    int held[HELD], fd;
+
+    for (size_t i = 0; i < HELD; i++) {
+        held[i] = dial_from(&other);
+        send_all(held[i], head, strlen(head));
+        send_all(held[i], body, BODY_BYTES - 1);
+        while (world.api->body_bytes < (i + 1) * (BODY_BYTES - 1))
+            sched_yield();
+    }
+    fd = dial_from(&other);
+    send_request(fd, POST GOOD, body, BODY_BYTES);
+    reply = read_reply(fd);
+    ck_assert_refused(&reply, 400, "ThrottlingException", "Rate exceeded");
+    free(reply.body);
+    close(fd);
+    json_decref(ecs_ok("CreateCluster", "%s", body));
+    for (size_t i = 0; i < HELD; i++)
+        close(held[i]);
 }
 
 TEST(an_oversized_request_body_closes_the_connection)

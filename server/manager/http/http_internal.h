@@ -29,6 +29,7 @@
 #include "server/manager/http/connections.h"
 #include "server/manager/http/http_server.h"
 #include "server/manager/quarantine.h"
+#include "server/net/occupancy.h"
 #include "server/sigv4/signature.h"
 
 enum { OPERATIONS_MAX = 896, RENDER_COSTS = 1024 };
@@ -53,6 +54,7 @@ struct api {
     struct api_listener *listener;      /* Set when serving the API port. */
     struct MHD_Daemon *operator_daemon; /* Set when serving the operator's socket. */
     atomic_size_t body_bytes;           /* Total buffered by all exchanges. */
+    atomic_size_t client_body_bytes[OCCUPANCY_BUCKETS]; /* The same, by occupancy_bucket(). */
     uint64_t seed; /* Request ids are derived from this and the exchange's number. */
     atomic_uint_fast64_t exchanges;
     atomic_uint output_fetches; /* GetTaskOutput calls in progress. */
@@ -141,9 +143,10 @@ struct http_exchange {
     enum exchange_state state;
     struct buffer body; /* As sent and signed. */
     struct buffer unzipped;
-    struct bytes content; /* The decompressed body, or the query of a link. Borrowed. */
-    size_t body_seen;     /* Body bytes received, including discarded ones. */
-    bool throttled;       /* The body does not fit in the shared budget. */
+    struct bytes content;             /* The decompressed body, or the query of a link. Borrowed. */
+    size_t body_seen;                 /* Body bytes received, including discarded ones. */
+    atomic_size_t *client_body_bytes; /* In `api`. */
+    bool throttled;                   /* The body does not fit in the shared budget. */
     const struct operation *operation;
     struct caller caller;
     Sts__Session *session; /* The caller's session (or NULL), until the call is submitted. */
@@ -292,6 +295,8 @@ enum MHD_Result answer_websocket(struct http_exchange *exchange);
 /* http_server.c: append a piece of the body to exchange->body. A body that is too large, or that
  * does not fit in the budget now (exchange->throttled), is read and discarded. */
 enum MHD_Result exchange_append_body(struct http_exchange *exchange, const char *data, size_t len);
+/* Append to the body and count it, even beyond the budget. */
+void exchange_store_body(struct http_exchange *exchange, const char *data, size_t len);
 /* Resume a list of exchanges that are counted in api->resuming. Each may end immediately. Call
  * without api->lock, which the woken daemon thread acquires. */
 void exchanges_resume(struct api *api, struct list *exchanges);

@@ -95,11 +95,26 @@ static void api_release(struct api *api)
 
 /* ---- bodies */
 
-/* The bodies of all exchanges share one budget, so not all clients can send a maximum-size body at
- * once. */
+/* The bodies of all exchanges share one budget. A client must leave a third of what it holds to the
+ * others, so it alone gets three quarters. Threads that check at once may each add one piece. */
+static bool fits_budget(const struct http_exchange *exchange, size_t len)
+{
+    return exchange->body_seen <= SMALL_BODY_BYTES ||
+           exchange->api->body_bytes + len + *exchange->client_body_bytes / 3 <=
+               LIMIT_API_BODIES_BYTES;
+}
+
+void exchange_store_body(struct http_exchange *exchange, const char *data, size_t len)
+{
+    atomic_fetch_add(&exchange->api->body_bytes, len);
+    atomic_fetch_add(exchange->client_body_bytes, len);
+    buffer_append(&exchange->body, data, len);
+}
+
 static void drop_body(struct http_exchange *exchange)
 {
     atomic_fetch_sub(&exchange->api->body_bytes, exchange->body.len);
+    atomic_fetch_sub(exchange->client_body_bytes, exchange->body.len);
     buffer_fini(&exchange->body);
 }
 
@@ -377,18 +392,19 @@ static void hide_query(const char *uri)
         query[1] = '\0';
 }
 
-/* On the API port, only connections from api_adopt_connection() are Unix sockets. */
-static bool is_from_task(const struct api *api, struct MHD_Connection *connection)
+static const struct sockaddr *address_of_client(struct MHD_Connection *connection)
 {
+    static const struct sockaddr unknown = {AF_UNSPEC, {0}};
     const union MHD_ConnectionInfo *from =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
 
-    return api->config.listen && from && from->client_addr->sa_family == AF_UNIX;
+    return from && from->client_addr ? from->client_addr : &unknown;
 }
 
 /* libmicrohttpd calls this with the request line, before it parses the URI. */
 static void *exchange_new(void *context, const char *uri, struct MHD_Connection *connection)
 {
+    const struct sockaddr *from = address_of_client(connection);
     struct http_exchange *exchange = mem_new(struct http_exchange);
     struct api *api = context;
     struct rng rng;
@@ -401,7 +417,9 @@ static void *exchange_new(void *context, const char *uri, struct MHD_Connection 
     exchange->daemon = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_DAEMON)->daemon;
     list_init(&exchange->link);
     list_init(&exchange->resume_batch);
-    exchange->from_task = is_from_task(api, connection);
+    /* On the API port, only connections from api_adopt_connection() are Unix sockets. */
+    exchange->from_task = api->config.listen && from->sa_family == AF_UNIX;
+    exchange->client_body_bytes = &api->client_body_bytes[occupancy_bucket(from)];
     rng_seed(&rng, api->seed + atomic_fetch_add(&api->exchanges, 1));
     rng_uuid(&rng, exchange->id);
     if (strcmp(path_of(uri), "/") != 0)
@@ -419,14 +437,11 @@ enum MHD_Result exchange_append_body(struct http_exchange *exchange, const char 
         drop_body(exchange);
         return MHD_YES;
     }
-    if (atomic_fetch_add(&exchange->api->body_bytes, len) + len > LIMIT_API_BODIES_BYTES &&
-        exchange->body_seen > SMALL_BODY_BYTES) {
-        atomic_fetch_sub(&exchange->api->body_bytes, len);
-        exchange->throttled = true;
+    exchange->throttled = !fits_budget(exchange, len);
+    if (exchange->throttled)
         drop_body(exchange);
-        return MHD_YES;
-    }
-    buffer_append(&exchange->body, data, len);
+    else
+        exchange_store_body(exchange, data, len);
     return MHD_YES;
 }
 

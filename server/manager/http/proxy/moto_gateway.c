@@ -120,8 +120,7 @@ static enum MHD_Result on_body(struct http_exchange *exchange, const char *data,
     if (exchange->body.len + *len > MOTO_BODY_BYTES)
         return answer_http(exchange, MHD_HTTP_CONTENT_TOO_LARGE, "RequestEntityTooLargeException",
                            "A request for moto must be at most 72 MiB.", NULL);
-    atomic_fetch_add(&exchange->api->body_bytes, *len);
-    buffer_append(&exchange->body, data, *len);
+    exchange_store_body(exchange, data, *len);
     *len = 0;
     return MHD_YES;
 }
