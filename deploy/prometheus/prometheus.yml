@@ -17,4 +17,4 @@ scrape_configs:
     # The key is from `cais keys create prometheus --read-only`.
     scheme: https
     tls_config: {ca_file: cais-ca.pem}
-    basic_auth: {username: CAIS_KEY_ID, password_file: cais.secret}
+    basic_auth: {username: YOUR_ACCESS_KEY_ID, password_file: cais.secret}

@@ -715,8 +715,8 @@ const struct flag worker_flags[] = {
      "tasks with assignPublicIp; without them, such tasks get ports on --address [none]",
      FIELD(public_addresses)},
     {"overlay", "auto|always|never",
-     "use WireGuard to reach tasks on other machines: as the cluster's setting task-encryption "
-     "requires, and on other segments (auto), always or never [auto]",
+     "use WireGuard between machines: if task-encryption is on or they are on different "
+     "segments (auto), always or never [auto]",
      .set = set_overlay},
     {"overlay-port", "PORT", "WireGuard's UDP port; if it is in use, one of the next 15 [4514]",
      FIELD(overlay_port)},

@@ -28,7 +28,9 @@ enum {
 /* What the controller uses of a manager's process. */
 struct settings_process {
     struct manager manager;
-    uint64_t number; /* Counts the processes of all managers. */
+    uint64_t number;   /* Counts the processes of all managers. */
+    bool awaits_level; /* As in the options that it uses. */
+    char used[16];     /* Their value of NAME. */
 };
 
 struct settings_workload {
@@ -46,10 +48,15 @@ static void report_use(struct settings_workload *settings, const struct sim_mana
                        const struct manager_options *options)
 {
     const char *value = options->values[setting_named(NAME) - setting_catalog];
+    struct settings_process *process = settings->processes[manager->config.number - 1];
+    /* When the level rises, a manager applies the same settings again. */
+    const bool is_for_level =
+        process->awaits_level != options->awaits_level && text_equals(value, process->used);
 
-    if (value)
-        workload_report(&settings->workload, FACT_WORK_STEP,
-                        settings->processes[manager->config.number - 1]->number, VALUE, value);
+    if (value && !is_for_level)
+        workload_report(&settings->workload, FACT_WORK_STEP, process->number, VALUE, value);
+    process->awaits_level = options->awaits_level;
+    snprintf(process->used, sizeof process->used, "%s", value ?: "");
 }
 
 /* NOLINTBEGIN(bugprone-reserved-identifier): the linker's names. */

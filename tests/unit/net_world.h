@@ -130,6 +130,7 @@ static inline int up(const struct task_needs *needs, Supervise__Network **out, c
         .address = needs->address,
         .zone = "a",
         .task_id = id,
+        .may_lack_filter = true,
         .mode = needs->mode,
         .container_count = needs->two ? 2 : 1,
         .containers = containers,

@@ -180,7 +180,9 @@ TEST(a_client_that_holds_unfinished_bodies_leaves_space_for_another)
     ck_assert_refused(&reply, 400, "ThrottlingException", "Rate exceeded");
     free(reply.body);
     close(fd);
-    json_decref(ecs_ok("CreateCluster", "%s", body));
+    reply = ecs("CreateCluster", body);
+    ck_assert_int_eq(reply.status, 200);
+    free(reply.body);
     for (size_t i = 0; i < HELD; i++)
         close(held[i]);
 }

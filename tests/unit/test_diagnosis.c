@@ -207,7 +207,9 @@ static const struct {
     {"a newer version's check", INSPECTED("manager a", FOUND("risk", "new", "x")), WORKER, STATE,
      LISTED, "other=failed "},
     {"no encryption", INSPECTED("manager a", FOUND("risk", "encryption", "x")), WORKER, STATE,
-     LISTED, "encryption=optional "},
+     LISTED, "encryption=failed "},
+    {"fault injection", INSPECTED("manager a", FOUND("risk", "faults", "x")), WORKER, STATE, LISTED,
+     "faults=optional "},
 };
 
 TEST(an_item_is_ok_only_on_evidence, .rows = ROWS(checklists))

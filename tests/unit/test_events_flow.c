@@ -333,7 +333,7 @@ TEST(a_task_is_run_with_its_target_s_parameters)
                                                                          "awsvpcConfiguration':{'"
                                                                          "Subnets':['subnet-a'],'"
                                                                          "SecurityGroups':['sg-"
-                                                                         "0123456789abcdef0'],"
+                                                                         "0ca15000000000000'],"
                                                                          "'AssignPublicIp':'"
                                                                          "ENABLED'}},'"
                                                                          "CapacityProviderStrategy'"

@@ -25,7 +25,6 @@
 #include "server/system/log.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/last_address.h"
-#include "server/worker/network/loopback.h"
 #include "server/worker/network/names/name_control.h"
 #include "server/worker/network/network_bridge.h"
 #include "server/worker/network/network_conntrack.h"
@@ -637,10 +636,9 @@ static int use_host_network(const struct network_request *request, Supervise__Ne
     return r < 0 ? err_up(r) : r == 0 ? 0 : NETWORK_REFUSED;
 }
 
-/* No other machine can reach a worker that has a loopback address, as in a lab. */
 static int await_filter(const struct network_request *request, char **out_problem)
 {
-    int r = loopback_contains(request->address) ? 0 : filter_require(request->dir, out_problem);
+    int r = request->may_lack_filter ? 0 : filter_require(request->dir, out_problem);
 
     return r != 0 ? r
                   : filter_await(request->dir, request->attachment, FILTER_WAIT_MS, out_problem);

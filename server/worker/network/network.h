@@ -38,6 +38,7 @@ struct network_request {
     const char *task_id;
     const char *cluster, *member_name; /* As in its assignment. Either may be NULL. */
     bool is_of_service;
+    bool may_lack_filter;     /* It may run even if the worker cannot enforce the default group. */
     uint32_t virtual_address; /* Its service's, or 0. */
     Ecs__NetworkMode__Value mode;
     /* For awsvpc. NULL means the default subnet and security group. */

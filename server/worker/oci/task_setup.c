@@ -19,6 +19,7 @@
 #include "server/worker/images/image_store.h"
 #include "server/worker/network/connect/connect_proxy.h"
 #include "server/worker/network/filter/filter.h"
+#include "server/worker/network/loopback.h"
 #include "server/worker/network/network.h"
 #include "server/worker/oci/bundle.h"
 #include "server/worker/oci/pause_process.h"
@@ -91,6 +92,8 @@ static char *create_network(const Supervise__Spec *spec, const char *dir,
         .cluster = spec->assignment ? spec->assignment->cluster : NULL,
         .member_name = spec->assignment ? spec->assignment->member_name : NULL,
         .is_of_service = spec->assignment && *spec->assignment->service,
+        /* No other machine can reach a worker that has a loopback address, as in a lab. */
+        .may_lack_filter = loopback_contains(spec->address),
         .virtual_address = spec->assignment ? spec->assignment->virtual_address : 0,
         .mode = definition->has_network_mode ? definition->network_mode
                                              : ECS__NETWORK_MODE__VALUE__bridge,

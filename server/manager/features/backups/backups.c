@@ -236,7 +236,8 @@ static char *maker_step(struct backup_job *job, const State__Backups *known)
 
     if (now_ms < backups->started_ms) /* The clock was set back. */
         backups->started_ms = now_ms;
-    if (*known->recovery_key && !text_equals(known->recovery_key, backups->stored_key))
+    if (backups->config.manager_dir && *known->recovery_key &&
+        !text_equals(known->recovery_key, backups->stored_key))
         store_recovery_key(backups, known->recovery_key);
     if (backups->pending)
         return resolve_pending(backups, known);

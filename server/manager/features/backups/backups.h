@@ -21,7 +21,8 @@ struct backups;
 /* Everything is borrowed until backups_close(). */
 struct backups_config {
     const struct backup_options *options;
-    const char *manager_dir, *manager, *cluster;
+    const char *manager_dir; /* May be NULL if the options name a directory. */
+    const char *manager, *cluster;
     struct runner *runner; /* The controllers are added to it. */
     struct env *env;
     const struct disk_key *disk_key; /* As in backup_key_choose(). */
