@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "proto/codec/message.h"
+#include "server/api/operator/backups.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/manager/features/backups/backup_directory.h"
 #include "server/manager/features/backups/backups.h"
 #include "server/system/program.h"
+#include "tests/sim/api_client.h"
 #include "tests/sim/idmap.h"
 #include "tests/sim/sim_manager_internal.h"
 #include "tests/sim/world.h"
@@ -26,6 +28,7 @@ static const struct backup_options options = {
 
 struct archive {
     struct workload workload;
+    struct api_client client;
     /* The files of the target (FACT_TARGET), and of each manager by its number. */
     struct name_list places[PLAN_MANAGERS + 1];
     struct backups *backups[PLAN_MANAGERS + 1]; /* Of each manager's latest process. */
@@ -214,6 +217,25 @@ static void applied(struct workload *workload, const Command__Command *command, 
                                                 report->made->due_ms, command->time_ms}});
 }
 
+static char *recovery_key(struct txn *txn, const State__Settings *settings)
+{
+    scope(backups_record_free) State__Backups *backups = NULL;
+
+    (void)settings;
+    must_succeed(table_backups(txn, &backups));
+    return *backups->recovery_key ? mem_string(backups->recovery_key) : NULL;
+}
+
+/* No backup is copied until the operator has saved the key that the first one has created. */
+static const struct api_step export = {"ExportRecoveryKey", "'isSaved':true,'secret':'$'",
+                                       recovery_key};
+
+static uint64_t tick(struct workload *workload)
+{
+    (void)api_client_poll(&((struct archive *)workload)->client);
+    return SIM_S;
+}
+
 static void add_controllers(struct workload *workload, struct sim_manager *manager)
 {
     struct backups **backups = &((struct archive *)workload)->backups[manager->config.number];
@@ -243,13 +265,14 @@ static void archive_free(struct workload *workload)
 
 struct workload *workload_backups_new(struct world *world)
 {
-    static const struct workload_type type = {.applied = applied,
+    static const struct workload_type type = {.tick = tick,
+                                              .applied = applied,
                                               .add_controllers = add_controllers,
                                               .run_program = run_program,
                                               .free = archive_free};
     struct archive *archive = mem_new(struct archive);
 
-    (void)world;
     archive->workload.type = &type;
+    api_client_init(&archive->client, world, "backups", &export, 1);
     return &archive->workload;
 }
