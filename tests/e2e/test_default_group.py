@@ -28,7 +28,9 @@ class Cluster:
         self.image = container_images.make_image(site.path / "busybox")
         site.managers(self.a, more=manager_flags)
         self.a.worker("--balancer", self.a.address)
-        site.workers(self.b)
+        (site.path / "pool").mkdir()
+        mount = machines.run("findmnt", "-no", "TARGET", "-T", site.path).stdout.split()[0]
+        site.workers(self.b, more=("--allow-host-namespaces", "network", "--file-system-pool", f"{site.path}/pool,mount={mount}"))
         site.instance("a")
         self.ecs, self.ec2, self.elb = (site.client(service) for service in ("ecs", "ec2", "elbv2"))
 
@@ -37,15 +39,15 @@ class Cluster:
         self.elb.create_listener(LoadBalancerArn=balancer["LoadBalancerArn"], Protocol="HTTP", Port=port, DefaultActions=RESPOND)
         return balancer
 
-    def register(self, port):
-        self.ecs.register_task_definition(family=f"port{port}", containerDefinitions=[
-            {"name": "web", "image": self.image, "memory": 64, "command": ["sh", "-c", SERVE],
+    def register(self, port, mounts=(), **settings):
+        self.ecs.register_task_definition(family=f"port{port}", **settings, containerDefinitions=[
+            {"name": "web", "image": self.image, "memory": 64, "command": ["sh", "-c", SERVE], "mountPoints": list(mounts),
              "portMappings": [{"containerPort": 80, "hostPort": port}]}])
         return f"port{port}"
 
-    def publish(self, port):
-        """Start a bridge task on b, and return its host port."""
-        (task,) = self.site.start_tasks("b", taskDefinition=self.register(port))
+    def publish(self, port, **settings):
+        """Start a task on b, and return its host port."""
+        (task,) = self.site.start_tasks("b", taskDefinition=self.register(port, **settings))
         return task["containers"][0]["networkBindings"][0]["hostPort"]
 
     def reaches(self, client, server, port):
@@ -73,7 +75,8 @@ def cluster(tmp_path_factory):
 def test_an_internal_load_balancer_and_a_host_port_admit_strangers_only_by_a_rule(cluster):
     cluster.listen("inner", 8081, Scheme="internal")
     cluster.publish(8082)
-    for member, server, port in ((cluster.b, cluster.a, 8081), (cluster.a, cluster.b, 8082)):
+    cluster.publish(80, networkMode="host")
+    for member, server, port in ((cluster.b, cluster.a, 8081), (cluster.a, cluster.b, 8082), (cluster.a, cluster.b, 80)):
         cluster.wait_reached(member, server, port)
         assert not cluster.reaches(cluster.office, server, port)
         cluster.ec2.authorize_security_group_ingress(GroupId=DEFAULT, IpProtocol="tcp", FromPort=port, ToPort=port,
@@ -94,6 +97,19 @@ def test_an_internet_facing_load_balancer_without_groups_gets_one_that_can_be_cl
     cluster.wait_reached(cluster.office, cluster.a, 8083)
     cluster.elb.delete_load_balancer(LoadBalancerArn=balancer["LoadBalancerArn"])
     assert own not in cluster.group_names()
+
+
+def test_an_internal_network_load_balancer_without_groups_refuses_strangers(cluster):
+    group = cluster.elb.create_target_group(Name="tcp", Protocol="TCP", Port=80, TargetType="ip")["TargetGroups"][0]["TargetGroupArn"]
+    (balancer,) = cluster.elb.create_load_balancer(Name="tcp", Type="network", Scheme="internal")["LoadBalancers"]
+    cluster.elb.create_listener(LoadBalancerArn=balancer["LoadBalancerArn"], Protocol="TCP", Port=8088,
+                                DefaultActions=[{"Type": "forward", "TargetGroupArn": group}])
+
+    def connects(client):
+        return client.run("timeout", "1", "bash", "-c", f": </dev/tcp/{cluster.a.address}/8088", check=False).returncode == 0
+
+    wait_until("a machine of the cluster connects", lambda: connects(cluster.b))
+    assert not connects(cluster.office)
 
 
 def test_a_group_that_was_copied_from_aws_is_refused(cluster):
@@ -151,6 +167,14 @@ def test_an_upgrade_keeps_what_is_served_by_rules_that_the_doctor_reports(tmp_pa
             cluster.wait_reached(cluster.office, server, port)
         assert {"load balancer front", "load balancer inner", "host port 8082/tcp", "host port range 61000-65535/tcp"} <= {
             finding["subject"] for finding in cluster.findings("upgrade")}
+        efs = site.client("efs")
+        files = efs.create_file_system()["FileSystemId"]
+        closed = cluster.ec2.create_security_group(GroupName="nfs", Description="nfs")["GroupId"]
+        efs.create_mount_target(FileSystemId=files, SubnetId="subnet-us-east-1a", SecurityGroups=[closed])
+        with_files = {"volumes": [{"name": "v", "efsVolumeConfiguration": {"fileSystemId": files}}],
+                      "mounts": [{"sourceVolume": "v", "containerPath": "/v"}]}
+        cluster.publish(8084, **with_files)
+        assert any(files in finding["subject"] for finding in cluster.findings("upgrade"))
         chosen, terminal = cluster.listen("chosen", 8090)["LoadBalancerArn"], cluster.terminal()
         group = cluster.ec2.create_security_group(GroupName="own", Description="own")["GroupId"]
         terminal.show(site.run_cais("doctor", check=False))
@@ -162,12 +186,14 @@ def test_an_upgrade_keeps_what_is_served_by_rules_that_the_doctor_reports(tmp_pa
         manager.words = [word for word in manager.words[:-2] if word != "--bootstrap"]
         manager.start()
         wait_until("the level rises", lambda: site.status(manager).get("level") == 5)
-        later = cluster.publish(8083)
+        later = cluster.publish(8083, **with_files)
         cluster.wait_reached(cluster.a, cluster.b, later)
         wait_until("a new port is closed", lambda: not cluster.reaches(cluster.office, cluster.b, later))
         assert all(cluster.reaches(cluster.office, server, port) for server, port in kept)
 
-        assert [finding["severity"] for finding in cluster.findings("exposure")] == ["problem"] * 2
+        assert [finding["severity"] for finding in cluster.findings("exposure")] == ["problem"] * 3
+        (rule,) = cluster.ec2.describe_security_groups(GroupIds=[closed])["SecurityGroups"][0]["IpPermissions"]
+        cluster.ec2.revoke_security_group_ingress(GroupId=closed, IpPermissions=[rule])
         terminal.show(site.run_cais("doctor", check=False))
         terminal.follow("Then run `aws ec2 delete-security-group")
         terminal.follow("Then run `aws ec2 revoke-security-group-ingress")

@@ -131,6 +131,9 @@ def test_a_task_needs_a_mount_target_in_its_zone_that_admits_it(site, efs, fs):
     assert "do not admit this task" in attempt(a)
     efs.modify_mount_target_security_groups(MountTargetId=target, SecurityGroups=[nfs])
     assert attempt(a) == 0
+    assert "do not admit those of the worker" in site.run("true", {"fileSystemId": fs})
+    ec2.authorize_security_group_ingress(GroupId=nfs, IpProtocol="tcp", FromPort=2049, ToPort=2049, CidrIp="127.0.0.0/8")
+    assert site.run("true", {"fileSystemId": fs}) == 0
     ec2.revoke_security_group_egress(GroupId=app, IpPermissions=[{"IpProtocol": "-1", "IpRanges": [{"CidrIp": "0.0.0.0/0"}]}])
     assert "do not let it reach" in attempt(a)
     assert target in refusal(ec2.delete_security_group, GroupId=nfs)
