@@ -10,6 +10,7 @@
 
 enum {
     POLL_MS = 250,
+    LOCAL_POLL_MS = 25,
     CALL_MS = 5000,
     RETRY_MAX_MS = 2000,
     SERVE_MS = 15000, /* How long a resume waits for the load balancer node. */
@@ -58,6 +59,15 @@ static void give_up_phase(struct shutdown *shutdown, const char *reason)
     next_phase(shutdown);
 }
 
+/* A removed worker has nobody to report to, and must erase its secrets now. */
+static void end_stopping(struct shutdown *shutdown)
+{
+    if (worker_core_is_removed(shutdown->core))
+        shutdown->done(shutdown->context);
+    else
+        next_phase(shutdown);
+}
+
 static void on_wake(void *context)
 {
     struct shutdown *shutdown = context;
@@ -65,7 +75,7 @@ static void on_wake(void *context)
 
     if (!shutdown_has_started(shutdown))
         return;
-    watch_client_wake(shutdown->client, POLL_MS);
+    watch_client_wake(shutdown->client, shutdown->phase == STOP_LOCALLY ? LOCAL_POLL_MS : POLL_MS);
     if (shutdown->phase == LINGER && now_ms >= shutdown->deadline_ms)
         shutdown->done(shutdown->context);
     else if (now_ms >= shutdown->deadline_ms)
@@ -74,7 +84,7 @@ static void on_wake(void *context)
              now_ms >= shutdown->responded_ms + LEADERLESS_MS)
         give_up_phase(shutdown, "no leader responds, or it is too old");
     else if (shutdown->phase == STOP_LOCALLY && worker_core_stop_tasks(shutdown->core) == 0)
-        next_phase(shutdown);
+        end_stopping(shutdown);
 }
 
 static bool on_result(void *context, struct watch_result *result)
