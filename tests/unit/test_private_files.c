@@ -169,8 +169,11 @@ TEST(a_restart_of_the_machine_leaves_what_clears_up)
 {
     if (!open_memory_dir())
         return;
-    ck_assert_int_eq(private_files_create(path), 0);
     put_spec();
+    make_dir("containers");
+    make_dir("containers/main");
+    put_file("containers/main/config.json", variable);
+    ck_assert_int_eq(private_files_create(path), 0);
     lose_memory();
     ck_assert(!private_files_exist(path));
     ck_assert_uint_eq(count_variables(), 0);

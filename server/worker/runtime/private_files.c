@@ -98,8 +98,8 @@ static int copy_file(const char *from, const char *to)
     scope(file_close) int target = -1;
     ssize_t n;
 
-    if (source < 0)
-        return errno == ENOENT ? 0 : err_new(-errno);
+    if (source < 0) /* A link is what remains of a private file after a reboot. */
+        return errno == ENOENT || errno == ELOOP ? 0 : err_new(-errno);
     target = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (target < 0)
         return err_new(-errno);
