@@ -91,22 +91,28 @@ void inspect_report_flag(Operator__Inspection *inspection, const char *role, con
                               "%s", text);
 }
 
-void inspect_production(Operator__Inspection *inspection, const char *role, bool is_encrypted,
-                        bool has_key_inside, bool allows_faults)
+void inspect_production(Operator__Inspection *inspection, const char *role, struct node_safety node)
 {
     static const struct finding_kind plain = {
         SEVERITY_RISK, "encryption",
         "Finish any upgrade, and restart it without --decipher (docs/reference/security.md)."};
     static const struct finding_kind exposed = {
         SEVERITY_RISK, "encryption", "Start it with --disk-key (docs/reference/security.md)."};
+    static const struct finding_kind lost = {
+        SEVERITY_PROBLEM, "encryption",
+        "Put the key's file back, or replace the node while the others still work "
+        "(docs/reference/security.md)."};
 
     inspection_production(inspection);
-    if (!is_encrypted)
+    if (!node.is_encrypted)
         inspection_add_production(inspection, &plain, NULL, "its directory is not encrypted");
-    if (has_key_inside)
+    if (node.has_key_inside)
         inspection_add_production(inspection, &exposed, NULL,
                                   "its directory contains the key that encrypts it");
-    if (allows_faults)
+    if (node.lacks_key)
+        inspection_add(inspection, &lost, NULL,
+                       "the key of its directory is gone, so it cannot start again");
+    if (node.allows_faults)
         inspect_report_flag(inspection, role, "faults", "fault-injection",
                             "experiments may inject faults into it");
 }

@@ -28,6 +28,12 @@ void inspect_machine(Operator__Inspection *inspection, const char *dir);
 void inspect_report_flag(Operator__Inspection *inspection, const char *role, const char *check,
                          const char *flag, const char *text);
 
+struct node_safety {
+    bool is_encrypted;
+    bool has_key_inside, lacks_key; /* The node's own key is in its directory, or is gone. */
+    bool allows_faults;
+};
+
 /* Make the checks for production that managers and workers share. */
-void inspect_production(Operator__Inspection *inspection, const char *role, bool is_encrypted,
-                        bool has_key_inside, bool allows_faults);
+void inspect_production(Operator__Inspection *inspection, const char *role,
+                        struct node_safety node);

@@ -241,8 +241,12 @@ static int inspect_own_machine(const struct manager *manager, struct buffer *out
     if (r < 0)
         return err_up(r);
     inspect_machine(inspection, manager->options.dir);
-    inspect_production(inspection, "manager", encryption_is_on(&manager->encryption),
-                       own_key_is_inside(manager->options.dir), manager->options.fault_injection);
+    inspect_production(
+        inspection, "manager",
+        (struct node_safety){.is_encrypted = encryption_is_on(&manager->encryption),
+                             .has_key_inside = own_key_is_inside(manager->options.dir),
+                             .lacks_key = own_key_is_missing(manager->options.dir),
+                             .allows_faults = manager->options.fault_injection});
     inspect_access(manager, inspection);
     if (!serves_only_loopback(manager)) {
         inspect_plain_http(manager, inspection);

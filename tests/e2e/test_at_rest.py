@@ -240,6 +240,10 @@ def test_no_option_is_needed_and_no_backup_leaves_before_its_key(cluster, tmp_pa
     terminal.show(held_back["reason"])
     terminal.follow("exported: run `cais recovery-key FILE`", FILE="key", more="--dir cluster/m1")  # The same file is accepted.
     copied = harness.wait_until("a backup is copied", lambda: next((each for each in backups(cluster)["backups"] if "copy" in each), None))
+    keys = cluster.path / ".cais-keys"
+    keys.rename(tmp_path / "moved")
+    assert "so it cannot start again" in terminal.type("cais doctor --dir cluster/m1", succeeds=False)
+    (tmp_path / "moved").rename(keys)
     cluster.stop("m1")
     assert copied["enciphered"] and not found_in(cluster.path, texts) and not found_in(far, texts)
 

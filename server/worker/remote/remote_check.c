@@ -130,8 +130,11 @@ void remote_handle_check(uv_loop_t *loop, const struct remote_listener_config *c
     check_job->containers = config->choice != NULL;
     check_job->serves_balancers = config->balancer && *config->balancer;
     if (check_job->is_for_doctor)
-        inspect_production(check_job->inspection, "worker", config->is_encrypted,
-                           own_key_is_inside(config->dir), config->accepts_faults);
+        inspect_production(check_job->inspection, "worker",
+                           (struct node_safety){.is_encrypted = config->is_encrypted,
+                                                .has_key_inside = own_key_is_inside(config->dir),
+                                                .lacks_key = own_key_is_missing(config->dir),
+                                                .allows_faults = config->accepts_faults});
     if (check_job->is_for_doctor && config->options)
         machine_access_inspect(config->options, check_job->inspection);
     if (check_job->is_for_doctor && check_job->serves_balancers)
