@@ -193,6 +193,8 @@ TEST(a_role_stands_in_for_the_caller_who_may_pass_it)
     expect("ecs:RunTask", run, NULL, NULL);
     define("public", IMAGE("docker.io/library/debian"));
     expect("ecs:RunTask", run, NULL, NULL);
+    define("local", IMAGE("oci:/srv/busybox:latest"));
+    expect("ecs:RunTask", run, NULL, NULL);
 
     role_may("fetch", "{'Effect':'Allow','Action':'cais:MountVolume','Resource':'" AWS(
                           "cais") "volume/data'}");

@@ -51,6 +51,11 @@ static int may_be_own(struct access *access, const char *image, const char *repo
     return r < 0 ? err_up(r) : 0;
 }
 
+static bool is_worker_path(const char *image)
+{
+    return text_starts_with(image, "oci:/") || text_starts_with(image, "docker-archive:/");
+}
+
 /* `container` is NULL if the image is used as a file. */
 static int need_image(struct access *access, const struct task_rights *task, const char *image,
                       const Ecs__ContainerDefinition *container)
@@ -63,7 +68,7 @@ static int need_image(struct access *access, const struct task_rights *task, con
     bool is_stored, is_needed;
     int r = 0;
 
-    if (!name || !repository_name_is_valid(name))
+    if (!name || !repository_name_is_valid(name) || is_worker_path(image))
         return 0;
     is_stored = task->is_new && text_starts_with(name, STORED_PREFIX);
     is_needed = is_stored && !container;
