@@ -99,7 +99,7 @@ def test_plain_http_is_refused_with_the_way_forward(cluster):
     assert refused.returncode == 1 and "over HTTPS only" in refused.stderr
     cluster.operator.show(refused.stderr)
     assert "AWS_CA_BUNDLE" in cluster.operator.follow("same address. `cais keys create NAME", NAME="bob")
-    assert "over HTTPS only" in cluster.get("/v2/", "-u AWS:password", "http")
+    assert "over HTTPS only" in cluster.get("/v2/", "", "http")  # Before any password is sent.
     assert re.search(r"(?m)^ok +https", cluster.cais("doctor --production"))
 
     cluster.cais(f"settings set http-clients=10.0.0.0/8,{OUTSIDER}")

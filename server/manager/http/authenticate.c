@@ -479,7 +479,7 @@ static bool is_plain_from_outside(const struct http_exchange *exchange)
     return !exchange->from_task && !connection_is_private(exchange->connection);
 }
 
-/* Call only after check_connection() has accepted the request. */
+/* Call only after connection_problem() has accepted the request. */
 static void record_plain_caller(const struct http_exchange *exchange, const struct caller *caller)
 {
     scope(text_free) char *who = NULL;
@@ -494,7 +494,7 @@ static void record_plain_caller(const struct http_exchange *exchange, const stru
                      who ?: "");
 }
 
-static Command__Problem *check_connection(const struct http_exchange *exchange)
+Command__Problem *connection_problem(const struct http_exchange *exchange)
 {
     if (exchange->api->config.any_key && !exchange->from_task && may_be_rebound(exchange))
         return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
@@ -546,7 +546,7 @@ Command__Problem *caller_problem(const struct http_exchange *exchange, struct ca
 
     if (!config->listen)
         return NULL;
-    problem = check_connection(exchange);
+    problem = connection_problem(exchange);
     if (!problem && exchange->operation->open && !exchange_authorization(exchange)) {
         out->kind = CALLER_ANONYMOUS;
         record_plain_caller(exchange, out);
@@ -606,7 +606,7 @@ Command__Problem *login_problem(const struct http_exchange *exchange, const char
                                 Sts__Session **out_session)
 {
     struct credentials credentials = {.session = NULL};
-    Command__Problem *problem = check_connection(exchange);
+    Command__Problem *problem = connection_problem(exchange);
     int r;
 
     if (problem)

@@ -210,9 +210,13 @@ static bool admit(struct http_exchange *exchange, const struct registry_request 
 {
     scope(text_free) char *password = password_of(exchange);
     struct login_check login_check = {.exchange = exchange, .password = password ? password : ""};
-    scope(problem_free) Command__Problem *problem = NULL;
+    scope(problem_free) Command__Problem *problem = connection_problem(exchange);
     unsigned status = MHD_HTTP_UNAUTHORIZED;
 
+    if (problem) { /* A challenge would make the client send its password. */
+        *out = refuse(exchange, MHD_HTTP_FORBIDDEN, "DENIED", "%s", problem->text);
+        return false;
+    }
     if (!exchange_header(exchange, MHD_HTTP_HEADER_AUTHORIZATION)) {
         *out = refuse(exchange, status, "UNAUTHORIZED", "no basic auth credentials");
         return false;
