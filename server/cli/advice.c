@@ -45,10 +45,12 @@ static const struct buffer *flags_for(const char *words)
         "events",    "exec",     "keys",     "logs",    "machines", "managers", "recovery-key",
         "run",       "services", "settings", "status",  "token",    "top",      "version",
         "volumes",   "workers",  "zone",     NULL};
-    static const char *const of_own_lab[] = {"lab drive", "lab explore", "lab run", NULL};
+    /* These have a lab of their own, or are advised for another machine. */
+    static const char *const of_elsewhere[] = {"lab drive", "lab explore", "lab run", "keys create",
+                                               NULL};
 
     if (strstr(words, " --dir ") || strstr(words, " --endpoint ") || strstr(words, " --config ") ||
-        is_one_of(words, of_own_lab))
+        is_one_of(words, of_elsewhere))
         return NULL;
     if (text_starts_with(words, "lab "))
         return &lab_flags;

@@ -16,7 +16,7 @@ static void report_kept(const Vpc__Resource *group, const char *ids,
                          group->id)
             : mem_format(
                   "Add rules for the clients that you mean. Then run `aws ec2 "
-                  "revoke-security-group-ingress --group-id %s --security-group-rule-ids%s`.",
+                  "revoke-security-group-ingress --group-id %s --security-group-rule-ids %s`.",
                   group->id, ids);
 
     inspection_add(inspection, &(struct finding_kind){SEVERITY_PROBLEM, "exposure", fix}, subject,
@@ -30,7 +30,7 @@ static void inspect_group(const struct inventory *inventory, const Vpc__Resource
 
     inventory_each (rule, inventory, KIND_RULE)
         if (same(rule->group_id, group->id) && same(rule->description, KEPT_RULE))
-            buffer_append_format(&ids, " %s", rule->id);
+            buffer_append_format(&ids, "%s%s", ids.len > 0 ? " " : "", rule->id);
     if (ids.len > 0)
         report_kept(group, buffer_text(&ids), inspection);
 }
