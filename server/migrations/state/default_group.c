@@ -292,7 +292,7 @@ int keep_ports_and_mounts_open(struct apply *a)
 {
     scope(inventory_fini) struct inventory inventory = {0};
     struct ec2_change c = {
-        .a = a, .inventory = &inventory, .ids = {VPC_USER_PREFIX}, .ignores_quotas = true};
+        .a = a, .inventory = &inventory, .ids = {VPC_USER_PREFIX, 0}, .ignores_quotas = true};
     struct survey survey = {.inventory = &inventory};
     struct vpc_openness open = {0};
     bool keeps_egress;
