@@ -194,6 +194,9 @@ static bool affects_network_map(struct apply *a, const Command__ChangeBalancing 
         return true;
     case COMMAND__CHANGE_BALANCING__REQUEST_SET_IP_ADDRESS_TYPE:
         return !apply_is_before(a, LEVEL_DUALSTACK);
+    case COMMAND__CHANGE_BALANCING__REQUEST_ADD_TAGS: /* Such as FLOATING_TAG. */
+    case COMMAND__CHANGE_BALANCING__REQUEST_REMOVE_TAGS:
+        return !apply_is_before(a, LEVEL_DEFAULT_GROUP);
     case COMMAND__CHANGE_BALANCING__REQUEST_MODIFY_LISTENER:
         return body->modify_listener->has_port ||
                (body->modify_listener->protocol && !apply_is_before(a, LEVEL_UDP_LISTENERS));
