@@ -208,6 +208,12 @@ def test_a_neighbour_cannot_pose_as_a_task_or_its_machine(site):
     a, b, router = site.machines["a"], site.machines["b"], "192.168.1.1"
     published = (site.bridged["b"], b.address, 81, host_port(site.bridged["b"], 81))
     forged_tasks = [address_of(site.own["a"]), str(subnet_of(site, "a")[1]), address_of(site.own["b"])]
+    site.client("ec2").authorize_security_group_ingress(GroupName="default", IpProtocol="udp", FromPort=published[3], ToPort=published[3],
+                                                        CidrIp="0.0.0.0/0")
+    with socket_in(site, site.bridged["b"], kind=socket.SOCK_DGRAM) as server, socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as stranger:
+        server.bind(("", 81))
+        server.settimeout(0.3)
+        wait_until("the group admits everyone", lambda: stranger.sendto(MARKER, (b.address, published[3])) and server.recv(100))
     b.run("sh", "-ec", "sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.eth0.rp_filter=0; ip address add 192.168.1.212/24 dev eth0")
     for (callee, address, port, called_port), sources in ((published, [*forged_tasks, a.address]), ((b, "192.168.1.212", 8083, 8083), forged_tasks)):
         with socket_in(site, callee, kind=socket.SOCK_DGRAM) as server:

@@ -51,6 +51,8 @@ def networks(lab):
     web, front = (ec2.create_security_group(GroupName=name, Description=name)["GroupId"] for name in ("web", "front"))
     ec2.authorize_security_group_ingress(GroupId=web, IpPermissions=[
         {"IpProtocol": "tcp", "FromPort": 80, "ToPort": 80, "UserIdGroupPairs": [{"GroupId": front}]}])
+    ec2.authorize_security_group_ingress(GroupName="default", IpPermissions=[  # Bridge tasks have their machine's group.
+        {"IpProtocol": "tcp", "FromPort": 61000, "ToPort": 65535, "UserIdGroupPairs": [{"GroupId": front}]}])
     return [{"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a", "subnet-us-east-1b"], "securityGroups": [group]}}
             for group in (web, front)]
 

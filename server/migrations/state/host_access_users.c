@@ -1,7 +1,6 @@
 #include "server/migrations/state/host_access_users.h"
 
 #include <errno.h>
-
 #include <string.h>
 
 #include "server/api/ecs/tables.h"
