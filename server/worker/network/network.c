@@ -638,10 +638,9 @@ static int use_host_network(const struct network_request *request, Supervise__Ne
 
 static int await_filter(const struct network_request *request, char **out_problem)
 {
-    int r = request->may_lack_filter ? 0 : filter_require(request->dir, out_problem);
+    int r = filter_await(request->dir, request->attachment, FILTER_WAIT_MS, out_problem);
 
-    return r != 0 ? r
-                  : filter_await(request->dir, request->attachment, FILTER_WAIT_MS, out_problem);
+    return r != 0 || request->may_lack_filter ? r : filter_require(request->dir, out_problem);
 }
 
 int network_up(const struct network_request *request, Supervise__Network **out, char **out_problem)
