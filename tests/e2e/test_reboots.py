@@ -224,7 +224,9 @@ class TestReboot:
 
     def test_replace_spares_live_machines_and_volumes(self, shop):
         assert "there is no dead worker or manager a" in shop.refusal("replace", "a")
-        assert "--abandon-volumes" in shop.refusal("replace", "b", "--gone")
+        leader = shop.site.leader()  # It creates tokens first, which plain HTTP may not carry.
+        assert "--abandon-volumes" in leader.machine.run(harness.CAIS, "machines", "replace", "b", "--gone", "--dir", leader.directory,
+                                                         check=False).stderr
 
     def test_an_operators_drain_outlasts_the_boot(self, shop):
         shop.site.run_cais("workers", "drain", "b")
