@@ -53,6 +53,13 @@ def rows(text: str) -> list[Row]:
     return [Row(*line.split(maxsplit=2)) for line in text.splitlines() if line and not line.startswith("#")]
 
 
+def without_new_groups(was: list[Any], now: list[Any]) -> list[Any]:
+    """Without the security groups that were added, the others can be compared member by member."""
+    def id_of(item: Any) -> Any:
+        return item.get("groupId") if isinstance(item, dict) and "groupName" in item else None
+    return [item for item in now if id_of(item) in {None, *map(id_of, was)}]
+
+
 def differences(request: str, member: str, was: Any, now: Any) -> Iterator[Difference]:
     if isinstance(now, dict) and was == "":  # XML does not show the type of an empty element,
         yield from differences(request, member, {}, now)
@@ -64,6 +71,9 @@ def differences(request: str, member: str, was: Any, now: Any) -> Iterator[Diffe
     elif isinstance(was, list) and isinstance(now, list) and len(was) == len(now):
         for one, other in zip(was, now):
             yield from differences(request, member, one, other)
+    elif isinstance(was, list) and isinstance(now, list) and (shorter := without_new_groups(was, now)) != now:
+        yield from differences(request, member, was, shorter)
+        yield from (Difference(request, f"{member}.+", ABSENT, item) for item in now if item not in shorter)
     elif isinstance(was, list) and isinstance(now, list):
         yield from (Difference(request, f"{member}.-", item, ABSENT) for item in was if item not in now)
         yield from (Difference(request, f"{member}.+", ABSENT, item) for item in now if item not in was)
