@@ -56,9 +56,15 @@ def store(lab, s3):
     return harness.session(**keys).client("s3", endpoint_url=url)
 
 
+def directory_of(pid):
+    with contextlib.suppress(OSError):
+        return os.readlink(f"/proc/{pid}/cwd")
+
+
 def store_pids(lab):
+    """The pid of a store that has exited may belong to another process by now, so check the directory."""
     started = re.findall(r"lab.store_started pid=(\d+)", (lab.directory / "lab.log").read_text())
-    return [int(pid) for pid in started if os.path.exists(f"/proc/{pid}/exe")]
+    return [int(pid) for pid in started if directory_of(pid) == str((lab.directory / "s3").resolve())]
 
 
 def test_the_stores_own_ports_give_no_access_to_objects(lab, s3):
