@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 
 #include "server/base/err.h"
+#include "server/base/list.h"
 #include "server/base/mem.h"
 #include "server/lab/down/force_kill.h"
 #include "server/lab/network/nodes/acceptor.h"
@@ -26,6 +27,12 @@ struct on_demand {
     uint64_t deadline_ms;
     int waiting[WAITING_MAX];
     size_t waiting_count;
+    struct list connections;
+};
+
+struct joined_connection {
+    struct list link;
+    struct relay *relay;
 };
 
 static struct sockaddr_in loopback(uint16_t port)
@@ -98,17 +105,32 @@ static void fail(struct on_demand *server, int r)
     refuse_waiting(server);
 }
 
-/* Relays end by themselves, at the latest when the managers and the server exit. */
 static void on_relay_ended(void *owner)
 {
-    (void)owner;
+    struct joined_connection *connection = owner;
+
+    list_remove(&connection->link);
+    free(connection);
+}
+
+/* Takes ownership of both sockets. */
+static int join(struct on_demand *server, int caller, int callee)
+{
+    struct joined_connection *connection = mem_new(struct joined_connection);
+    const struct relay_options options = {
+        .caller = caller, .ended = on_relay_ended, .owner = connection};
+    int r;
+
+    list_append(&server->connections, &connection->link);
+    r = relay_join(server->timer.loop, &options, callee, &connection->relay);
+    if (r < 0)
+        on_relay_ended(connection);
+    return err_up(r);
 }
 
 static void on_tick(uv_timer_t *timer)
 {
     struct on_demand *server = timer->data;
-    struct relay_options options = {.ended = on_relay_ended};
-    struct relay *relay;
     int callee, r = 0;
 
     if (!is_running(server) || uv_now(timer->loop) > server->deadline_ms) {
@@ -118,8 +140,7 @@ static void on_tick(uv_timer_t *timer)
     while (server->waiting_count > 0 && r == 0) {
         if (local_dial(server->dir, ON_DEMAND_SOCKET, &callee) < 0)
             return;
-        options.caller = server->waiting[--server->waiting_count];
-        r = relay_join(timer->loop, &options, callee, &relay);
+        r = join(server, server->waiting[--server->waiting_count], callee);
     }
     uv_timer_stop(timer);
     if (r < 0)
@@ -169,6 +190,7 @@ int on_demand_open(uv_loop_t *loop, const struct on_demand_options *options, str
     int r;
 
     server->options = *options;
+    list_init(&server->connections);
     r = listen_for_managers(loop, server);
     if (r < 0) {
         free(server);
@@ -193,6 +215,10 @@ void on_demand_close(struct on_demand *server)
 {
     acceptor_close(server->gate);
     refuse_waiting(server);
+    list_each (link, &server->connections) { /* An idle client would keep the loop running. */
+        list_remove(link);
+        relay_reset(list_entry(link, struct joined_connection, link)->relay);
+    }
     if (is_running(server)) {
         kill(-server->pid, SIGKILL); /* A launcher may have started the server as its child. */
         spawn_wait(server->pid);

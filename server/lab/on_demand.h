@@ -29,7 +29,8 @@ struct on_demand_options {
 /* Listen. Call before any thread starts. Copies `options`. The caller closes *out. */
 int on_demand_open(uv_loop_t *loop, const struct on_demand_options *options,
                    struct on_demand **out);
-/* Kill the server. There are no further callbacks. A later loop iteration frees `server`. */
+/* Kill the server and reset its connections. There are no further callbacks. A later loop iteration
+ * frees `server`. */
 void on_demand_close(struct on_demand *server);
 
 /* Find distinct free ports. */

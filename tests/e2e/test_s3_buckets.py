@@ -51,7 +51,7 @@ def store(lab, s3):
     """A client of the store itself, with which a test can make it lose a setting."""
     s3.list_buckets()
     keys = dict(re.findall(r"(aws_\w+) = (\w+)", (lab.directory / "s3" / "keys").read_text()))
-    manager = re.findall(r"node.started .*\bm1\b.*pid=(\d+)", (lab.directory / "lab.log").read_text())[-1]
+    manager = re.findall(rf"node.started .*\b{lab.leader()}\b.*pid=(\d+)", (lab.directory / "lab.log").read_text())[-1]
     url = re.search(r"\bCAIS_S3=([^\0]+)", pathlib.Path(f"/proc/{manager}/environ").read_text())[1]
     return harness.session(**keys).client("s3", endpoint_url=url)
 
@@ -676,7 +676,7 @@ def test_settings_survive_the_leader(lab, s3):
     assert len(wait_until("the next leader", lambda: s3.get_bucket_acl(Bucket="steady"))["Grants"]) == 3
 
 
-def test_encrypted_objects_survive_the_store_and_nothing_outlives_the_lab(lab, s3):
+def test_encrypted_objects_survive_the_store_and_nothing_outlives_the_lab(lab, s3, store):
     text = os.urandom(4096)
     s3.create_bucket(Bucket="safe")
     s3.put_bucket_encryption(Bucket="safe", **encryption(SSEAlgorithm="aws:kms", KMSMasterKeyID="alias/aws/s3"))
@@ -692,6 +692,7 @@ def test_encrypted_objects_survive_the_store_and_nothing_outlives_the_lab(lab, s
         assert s3.get_object(Bucket="safe", Key=key)["Body"].read().count(text) == count, key
 
     ports = re.findall(r"(\w+)\.port\.grpc=(\d+)", (lab.directory / "s3" / "options").read_text())
+    store.list_buckets()  # Its connection stays open, and must not keep the lab's daemon alive.
     lab.cais("down")
     assert store_pids(lab) == []
     assert [pathlib.Path(f"/tmp/seaweedfs-{server}-grpc-{port}.sock").exists() for server, port in ports] == [False] * 4
