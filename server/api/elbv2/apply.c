@@ -196,7 +196,7 @@ static bool affects_network_map(struct apply *a, const Command__ChangeBalancing 
         return !apply_is_before(a, LEVEL_DUALSTACK);
     case COMMAND__CHANGE_BALANCING__REQUEST_ADD_TAGS: /* Such as FLOATING_TAG. */
     case COMMAND__CHANGE_BALANCING__REQUEST_REMOVE_TAGS:
-        return !apply_is_before(a, LEVEL_DEFAULT_GROUP);
+        return !apply_is_before(a, LEVEL_TAGS_UPDATE_MAP);
     case COMMAND__CHANGE_BALANCING__REQUEST_MODIFY_LISTENER:
         return body->modify_listener->has_port ||
                (body->modify_listener->protocol && !apply_is_before(a, LEVEL_UDP_LISTENERS));

@@ -260,7 +260,8 @@ Command__Problem *caller_problem(const struct http_exchange *exchange, struct ca
  * connection, regardless of policies. Return NULL, or a problem that the caller frees. */
 Command__Problem *operation_problem(const struct http_exchange *exchange,
                                     const Sts__Session *session);
-/* The part of that which needs no credentials, such as the refusal of plain HTTP. */
+/* Refuse a connection whoever the caller is, such as plain HTTP from another machine. Return NULL,
+ * or a problem that the caller frees. */
 Command__Problem *connection_problem(const struct http_exchange *exchange);
 /* Like caller_problem(), for a client that presents a login password (sts/session.h) instead of a
  * signature. `refuse_login` creates the service's problem for an expired or invalid password. */
