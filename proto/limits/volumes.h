@@ -16,6 +16,10 @@
 #define LIMIT_BACKUP_KEEP             100000u
 #define LIMIT_SNAPSHOT_CHARS          64u /* restic's id, in hex. */
 
+#define LIMIT_STANDBY_ROUND_MS  5000u  /* From the start of one round to that of the next. */
+#define LIMIT_STANDBY_REPORT_MS 30000u /* Between reports of rounds that sent nothing. */
+#define LIMIT_HISTORY_STATES    64u    /* In one volume.History. */
+
 #define LIMIT_ARCHIVE_ROUND_MS    30000u /* Between uploads. */
 #define LIMIT_ARCHIVE_NAME_CHARS  64u
 #define LIMIT_ARCHIVE_MARK_CHARS  160u

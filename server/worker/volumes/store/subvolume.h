@@ -1,0 +1,14 @@
+/*
+ * btrfs subvolumes, by their paths. Functions block, and return 0 or -errno.
+ */
+#pragma once
+
+#include <stdbool.h>
+
+int subvolume_create(const char *path);
+
+/* The snapshot is on disk when this returns. */
+int subvolume_snapshot(const char *origin, const char *path, bool is_read_only);
+
+/* The kernel frees its space later. */
+int subvolume_delete(const char *path);
