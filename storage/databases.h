@@ -147,9 +147,12 @@ struct txn;
     X(INSTANCE_PROFILE, instance_profile)         /* name -> fleet.InstanceProfile */              \
     X(PENDING_ALARM, pending_alarm)               /* height, name -> state.PendingAlarm */         \
     X(TASK_GROUP, task_group)                     /* group seq -> state.Task */                    \
-    X(TASK_BITMAP, task_bitmap)       /* kind (one byte), seq, task seq / 64 -> bits */            \
-    X(TASK_ON_WORKER, task_on_worker) /* partition (one byte), worker, task -> nothing */          \
-    X(REFERENCE, reference)           /* what is used, by which record -> nothing */
+    X(TASK_BITMAP, task_bitmap)             /* kind (one byte), seq, task seq / 64 -> bits */      \
+    X(TASK_ON_WORKER, task_on_worker)       /* partition (one byte), worker, task -> nothing */    \
+    X(REFERENCE, reference)                 /* what is used, by which record -> nothing */         \
+    X(VOLUME_STORE, volume_store)           /* worker seq -> volume.Store */                       \
+    X(VOLUME_HISTORY, volume_history)       /* worker seq, name -> volume.History */               \
+    X(STANDBY_OF_WORKER, standby_of_worker) /* target's seq, volume seq -> nothing */
 
 enum table {
 #define DATABASE(NAME, name) TABLE_##NAME,

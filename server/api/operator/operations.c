@@ -22,6 +22,7 @@
 #include "server/api/state/deletions.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/read.h"
+#include "server/api/volumes/standby/history.h"
 #include "server/api/volumes/waits.h"
 #include "server/services/ecr/api/api.h"
 #include "server/services/s3/api/api.h"
@@ -82,6 +83,8 @@ static const struct operation operations[] = {
     {READ(ListVolumes, list_volumes), .rules = volume_read_rules, .render = render_list_volumes},
     {READ(DescribeVolume, describe_volume), .rules = volume_read_rules,
      .render = render_describe_volume},
+    {READ(ListVolumeStates, list_volume_states), .rules = volume_states_rules,
+     .render = render_list_volume_states},
     {READ(ListWaits, list_waits), .render = render_list_waits},
     {CHANGE(AddAddress, add_address), .render = render_managed, .grows = true},
     {CHANGE(RemoveAddress, remove_address), .render = render_managed},
@@ -174,8 +177,9 @@ const struct api_definition operator_api = {
     API_ROWS(commands, command_count),
     API_ROWS(timers, timer_count),
     API_TABLES(&join_token_table, &zone_table, &prices_table, &backups_table, &access_key_table,
-               &volume_table, &volume_copy_table, &member_slot_table, &floating_address_table,
-               &stored_settings_table, &bucket_setting_table, &injection_table),
+               &volume_table, &volume_copy_table, &volume_store_table, &volume_history_table,
+               &member_slot_table, &floating_address_table, &stored_settings_table,
+               &bucket_setting_table, &injection_table),
     .rules = operator_rules,
     .check = check_volume_tables,
     .invalid = COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,

@@ -417,6 +417,7 @@ static int compare_indexes(struct tables_check *c)
         TABLE_REFERENCE,
         TABLE_VOLUME_NAME,
         TABLE_VOLUME_OF_WORKER,
+        TABLE_STANDBY_OF_WORKER,
     };
     int r = 0;
 

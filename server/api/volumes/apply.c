@@ -5,6 +5,7 @@
 #include "server/api/state/record_cache.h"
 #include "server/api/volumes/apply_job.h"
 #include "server/api/volumes/inventory.h"
+#include "server/api/volumes/standby/apply_standby.h"
 #include "server/api/volumes/tables_write.h"
 
 const struct operation report_volumes_operation = {.name = "ReportVolumes",
@@ -64,6 +65,10 @@ static int apply_report(struct apply *a, const Volume__Report *report)
     r = HOOKS_CALL(volumes_reported, a, worker, report);
     if (r == 0 && report->inventory)
         r = apply_inventory(a, worker, report->inventory);
+    if (r == 0)
+        r = standby_apply_inventory(a, seq, report->inventory);
+    for (size_t i = 0; i < report->n_rounds && r == 0; i++)
+        r = standby_apply_round(a, worker, report->rounds[i]);
     for (size_t i = 0; i < report->n_results && r == 0; i++)
         r = job_apply_result(a, seq, report->results[i]);
     return err_up(r < 0 ? r : 0);
@@ -90,6 +95,8 @@ int apply_change_volume(struct apply *a, const void *message)
         return out_up(apply_cancel_volume_job(a, body->cancel_volume_job));
     case COMMAND__CHANGE_VOLUME__REQUEST_ADVANCE:
         return out_up(apply_advance_volume(a, body->advance));
+    case COMMAND__CHANGE_VOLUME__REQUEST_PLACE_STANDBY:
+        return out_up(apply_place_standby(a, body->place_standby));
     default:
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_SERVER, "The command has no request.");
     }

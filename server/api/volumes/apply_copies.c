@@ -5,6 +5,7 @@
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/job.h"
+#include "server/api/volumes/standby/apply_standby.h"
 #include "server/api/volumes/tables_write.h"
 #include "server/base/endian.h"
 #include "storage/record.h"
@@ -122,7 +123,7 @@ static int release_copy(struct apply *a, const State__Worker *worker, uint64_t v
 int volumes_release_worker(struct apply *a, const State__Worker *worker, bool *out_has_more)
 {
     uint64_t seq = 0;
-    int r = 0;
+    int r = standby_forget_worker(a, worker->seq);
 
     *out_has_more = false;
     while (r == 0 && (r = next_of_worker(a, worker->seq, seq, &seq)) == 0 && seq != 0)

@@ -1,6 +1,7 @@
 /* MoveVolume, BackupVolume, RestoreVolume, CancelVolumeJob, and the controller's Advance. */
 #include "server/api/volumes/apply_job.h"
 
+#include "server/api/render.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/apply_pool.h"
@@ -14,16 +15,19 @@
 #define refuse_invalid(a, ...)                                                                     \
     apply_refuse((a), COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, __VA_ARGS__)
 
-/* The responses of all four operations have the same fields. */
-static int answer_with_job(struct apply *a, const Volume__Job *job)
+/* The responses of all four operations number their fields alike. `draft` may be NULL. */
+static int answer_with_job(struct apply *a, const Volume__Job *job, const struct job_draft *draft)
 {
-    Operator__MoveVolumeResponse response = OPERATOR__MOVE_VOLUME_RESPONSE__INIT;
-    int r = volume_job_render(a->txn, job, &response.job);
+    scope(message_free) ProtobufCMessage *message =
+        message_new(&operator__move_volume_response__descriptor);
+    Operator__MoveVolumeResponse *response = (Operator__MoveVolumeResponse *)message;
+    int r = volume_job_render(a->txn, job, &response->job);
 
     if (r < 0)
         return err_up(r);
-    apply_answer(a, &response.base);
-    message_free(&response.job->base);
+    for (size_t i = 0; draft && i < draft->companion_count; i++)
+        ADD(response, companions, mem_string(draft->companions[i].volume->name));
+    apply_answer(a, message);
     return 0;
 }
 
@@ -77,23 +81,18 @@ static int create_in_pool(struct apply *a, Volume__Volume *volume)
     return err_up(volume_put(a, volume));
 }
 
-static int start_job(struct apply *a, struct job_draft *draft)
+static int add_job(struct apply *a, const struct job_draft *draft)
 {
     scope(volume_record_free) Volume__Volume *volume = NULL;
-    int r;
+    int r = volume_get_or_add(a, draft->volume->cluster_seq, draft->volume->name, &volume);
 
-    if (draft->problem) {
-        a->result->problem = steal(draft->problem);
-        return APPLY_REFUSED;
-    }
-    r = volume_get_or_add(a, draft->volume->cluster_seq, draft->volume->name, &volume);
     if (r < 0)
         return err_up(r);
     if (draft->creates)
         return err_up(create_in_pool(a, volume));
-    volume->job = steal(draft->job);
-    volume->job->id = a->index;
-    volume->job->started_ms = volume->job->step_ms = a->now_ms;
+    draft->job->id = a->index;
+    draft->job->started_ms = draft->job->step_ms = a->now_ms;
+    volume->job = (Volume__Job *)message_copy(&draft->job->base);
     if (volume->job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
         volume->backup_tried_ms = a->now_ms;
     if (volume->job->from_pool || volume->job->to_pool)
@@ -102,7 +101,21 @@ static int start_job(struct apply *a, struct job_draft *draft)
         r = add_incoming_copy(a, volume);
     if (r == 0)
         r = volume_put(a, volume);
-    return err_up(r < 0 ? r : answer_with_job(a, volume->job));
+    return err_up(r < 0 ? r : job_leave_stop(a, volume));
+}
+
+static int start_job(struct apply *a, struct job_draft *draft)
+{
+    int r;
+
+    if (draft->problem) {
+        a->result->problem = steal(draft->problem);
+        return APPLY_REFUSED;
+    }
+    r = add_job(a, draft);
+    for (size_t i = 0; i < draft->companion_count && r == 0; i++)
+        r = add_job(a, &draft->companions[i]);
+    return err_up(r < 0 || draft->creates ? r : answer_with_job(a, draft->job, draft));
 }
 
 int apply_move_volume(struct apply *a, const void *message)
@@ -223,7 +236,7 @@ int apply_cancel_volume_job(struct apply *a, const void *message)
         return refuse_invalid(a, "volume \"%.128s\" has no move, backup or restore in progress",
                               volume->name);
     r = abort_job(a, volume, "it was cancelled");
-    return out_up(r != 0 ? r : answer_with_job(a, volume->last_job));
+    return out_up(r != 0 ? r : answer_with_job(a, volume->last_job, NULL));
 }
 
 int apply_advance_volume(struct apply *a, const void *message)

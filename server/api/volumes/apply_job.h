@@ -21,6 +21,9 @@ command_applier apply_advance_volume;
  * is ignored, so this never refuses. */
 int job_apply_result(struct apply *a, uint64_t worker_seq, Volume__StepResult *result);
 
+/* Advance the volume's job, if it is in STEP_STOP and no task uses the volume. */
+int job_leave_stop(struct apply *a, Volume__Volume *volume);
+
 /* Advance the jobs whose last task this command has stopped, and record which volumes in the pool
  * have data. Call it at the end of every command, after the cached records are written. */
 int jobs_follow_tasks(struct apply *a);

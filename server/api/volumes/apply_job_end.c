@@ -4,6 +4,7 @@
 #include "server/api/volumes/apply_job.h"
 #include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/job.h"
+#include "server/api/volumes/standby/apply_standby.h"
 #include "server/api/volumes/tables_write.h"
 
 static int end_job(struct apply *a, Volume__Volume *volume)
@@ -114,6 +115,7 @@ int job_switch(struct apply *a, Volume__Volume *volume, const struct sites *site
     Volume__Copy *target = sites_find(sites, volume->job->target_seq)->copy;
     int r;
 
+    standby_follow_switch(a, volume);
     if (volume->job->to_pool)
         return err_up(switch_to_pool(a, volume, sites));
     r = pool_replace(a, volume, "", false);

@@ -54,6 +54,8 @@ static const char *problem_of(const Volume__Job *job, const Volume__StepResult *
         return "it reported no valid port";
     if (job->kind == VOLUME__JOB_KIND__JOB_BACKUP && !*result->snapshot)
         return "it reported no snapshot";
+    if (job->from_state && (result->state_ms == 0 || result->state_ms > INT64_MAX))
+        return "it reported no valid state";
     return NULL;
 }
 
@@ -62,6 +64,8 @@ static int complete_step(struct apply *a, Volume__Volume *volume, const struct s
 {
     Volume__Job *job = volume->job;
 
+    if (job->from_state && job->step != VOLUME__STEP__STEP_COPY)
+        job->state_ms = result->state_ms;
     if (job->step == VOLUME__STEP__STEP_INSTALL)
         return err_up(job_switch(a, volume, sites, result->size_bytes));
     if (job->step == VOLUME__STEP__STEP_LISTEN)
@@ -112,7 +116,7 @@ int job_apply_result(struct apply *a, uint64_t worker_seq, Volume__StepResult *r
 
 /* ---- tasks that have started or stopped */
 
-static int leave_stop(struct apply *a, Volume__Volume *volume)
+int job_leave_stop(struct apply *a, Volume__Volume *volume)
 {
     scope(sites_fini) struct sites sites = {0};
     int r;
@@ -136,7 +140,7 @@ static int follow_use(struct apply *a, uint64_t cluster_seq, const struct volume
         r = volume_put(a, volume);
     }
     if (r == 0 && use->state == STATE__TASK_STATE__TASK_STOPPED)
-        r = leave_stop(a, volume);
+        r = job_leave_stop(a, volume);
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -55,6 +55,8 @@ static int check_volume(struct tables_check *c, const Volume__Volume *volume)
         r = check_party(c, volume, volume->job->source_seq);
     if (volume->job && r == 0)
         r = check_party(c, volume, volume->job->target_seq);
+    if (volume->standby && volume->standby->target_seq && r == 0)
+        r = check_mark(c, TABLE_STANDBY_OF_WORKER, volume->standby->target_seq, volume->seq);
     return r != 0 ? r : check_key(c, TABLE_VOLUME_NAME, &name, volume->seq);
 }
 

@@ -7,6 +7,7 @@
 #include "proto/limits/volumes.h"
 #include "server/api/render.h"
 #include "server/api/volumes/job.h"
+#include "server/api/volumes/standby/history.h"
 #include "server/api/volumes/users.h"
 #include "server/base/crc32c.h"
 #include "server/model/task/volume_name.h"
@@ -37,7 +38,7 @@ const char *inventory_problem(const Volume__Inventory *inventory)
             directory->size_bytes > INT64_MAX)
             return "the inventory has a problem or a size that is too large";
     }
-    return NULL;
+    return history_problem(inventory);
 }
 
 /* Read a copy that the worker's index lists, and its volume. */
@@ -97,6 +98,7 @@ static bool update_use(Volume__Copy *copy, const struct volume_user *user, uint6
         return false;
     copy->used_ms = now_ms > user->since_ms ? now_ms : user->since_ms;
     message_set_text(&copy->service, mem_string(user->service));
+    copy->is_cache = user->is_cache;
     return true;
 }
 

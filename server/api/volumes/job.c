@@ -71,6 +71,9 @@ int volume_job_render(struct txn *txn, const Volume__Job *job, Operator__VolumeJ
     shown->problem = *job->problem ? mem_string(job->problem) : NULL;
     shown->snapshot = *job->snapshot ? mem_string(job->snapshot) : NULL;
     SET_TIME(shown, snapshot_at, job->snapshot_ms);
+    if (job->from_state)
+        SET(shown, from_state, true);
+    SET_TIME(shown, state_at, job->state_ms);
     *out = shown;
     return 0;
 }

@@ -7,11 +7,11 @@
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/pool.h"
+#include "server/api/volumes/standby/state_draft.h"
 #include "server/migrations/state/agent_version.h"
 #include "server/model/task/volume_name.h"
 
-/* Takes ownership of `obstacle`, and does nothing if it is NULL. */
-static void refuse(struct job_draft *draft, char *obstacle)
+void job_draft_refuse(struct job_draft *draft, char *obstacle)
 {
     static const char *const actions[] = {"move", "back up", "restore"};
 
@@ -24,7 +24,7 @@ static void refuse(struct job_draft *draft, char *obstacle)
 
 /* ---- the parts of a draft; each does nothing once it is refused */
 
-static void add_job(struct job_draft *draft, Volume__JobKind kind, Volume__Step step)
+void job_draft_add_job(struct job_draft *draft, Volume__JobKind kind, Volume__Step step)
 {
     const Volume__Job *other = draft->volume ? draft->volume->job : NULL;
 
@@ -49,7 +49,7 @@ static int add_plan(struct txn *txn, struct job_draft *draft,
         return 0;
     draft->job->plan = backup_plan_merge(draft->volume->backup_plan, changes);
     r = backup_plan_check(txn, draft->job->plan, &obstacle);
-    refuse(draft, obstacle);
+    job_draft_refuse(draft, obstacle);
     return err_up(r);
 }
 
@@ -70,30 +70,31 @@ static int add_sites(struct txn *txn, struct job_draft *draft, struct sites *out
                 : table_count(txn, &volume_copy_table, key_number(draft->volume->seq), &count);
 
     if (count > LIMIT_JOB_COPIES)
-        refuse(draft, mem_format("%zu workers have a copy, and at most %u may: delete some with "
-                                 "`cais volumes remove --worker`",
-                                 count, LIMIT_JOB_COPIES));
+        job_draft_refuse(draft,
+                         mem_format("%zu workers have a copy, and at most %u may: delete some with "
+                                    "`cais volumes remove --worker`",
+                                    count, LIMIT_JOB_COPIES));
     if (r == 0 && !draft->problem)
         r = sites_read(txn, draft->volume, out);
     if (r < 0 || draft->problem)
         return err_up(r);
     if (draft->job->kind != VOLUME__JOB_KIND__JOB_RESTORE)
         draft->job->source_seq = first_usable(out);
-    refuse(draft, job_volume_obstacle(draft->job, out));
+    job_draft_refuse(draft, job_volume_obstacle(draft->job, out));
     return 0;
 }
 
-static int add_target(struct txn *txn, struct job_draft *draft, const char *worker,
-                      const struct job_fit *fit)
+int job_draft_add_target(struct txn *txn, struct job_draft *draft, const char *worker,
+                         const struct job_fit *fit)
 {
     scope(sites_fini) struct sites sites = {0};
     char *obstacle = NULL;
     int r = add_sites(txn, draft, &sites);
 
     if (r == 0 && !draft->problem)
-        r = job_target_find(txn, &sites, draft->job->kind, worker, fit, &draft->job->target_seq,
+        r = job_target_find(txn, &sites, draft->job, worker, fit, &draft->job->target_seq,
                             &obstacle);
-    refuse(draft, obstacle);
+    job_draft_refuse(draft, obstacle);
     return err_up(r);
 }
 
@@ -104,7 +105,7 @@ static int add_pool_worker(struct txn *txn, struct job_draft *draft, const struc
     char *obstacle = NULL;
     int r = draft->problem ? 0 : pool_choose_worker(txn, sites, out_seq, &obstacle);
 
-    refuse(draft, obstacle);
+    job_draft_refuse(draft, obstacle);
     return err_up(r);
 }
 
@@ -122,7 +123,7 @@ static int add_pool_target(struct txn *txn, struct job_draft *draft)
     if (job->kind == VOLUME__JOB_KIND__JOB_RESTORE)
         return err_up(add_pool_worker(txn, draft, &sites, &job->target_seq));
     job->target_seq = job->source_seq;
-    refuse(draft, pool_worker_obstacle(sites_find(&sites, job->source_seq)->worker));
+    job_draft_refuse(draft, pool_worker_obstacle(sites_find(&sites, job->source_seq)->worker));
     return 0;
 }
 
@@ -141,9 +142,10 @@ static void add_task(struct job_draft *draft, const struct sites *sites)
     if (best)
         draft->job->task_id = mem_string(best->task_id);
     else if (user && (plan->before || plan->after))
-        refuse(draft, mem_format("its commands cannot run in task %s, which is starting or "
-                                 "stopping: try again when a task is RUNNING",
-                                 user->task_id));
+        job_draft_refuse(draft,
+                         mem_format("its commands cannot run in task %s, which is starting or "
+                                    "stopping: try again when a task is RUNNING",
+                                    user->task_id));
 }
 
 /* An older agent would ignore the plan's archive. */
@@ -155,9 +157,10 @@ static int check_archiver(struct txn *txn, struct job_draft *draft)
                 : table_worker(txn, job_actor(draft->job), &worker);
 
     if (worker && !agent_archives(worker->version))
-        refuse(draft, mem_format("the agent of worker \"%s\" does not know archives: upgrade it to "
-                                 "release " AGENT_ARCHIVE_RELEASE " or later",
-                                 worker->name));
+        job_draft_refuse(
+            draft, mem_format("the agent of worker \"%s\" does not know archives: upgrade it to "
+                              "release " AGENT_ARCHIVE_RELEASE " or later",
+                              worker->name));
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -206,8 +209,8 @@ static int draft_move_to_pool(struct txn *txn, bool may_create, struct job_draft
 
     if (r < 0 || draft->problem)
         return err_up(r);
-    refuse(draft, draft->job->from_pool ? mem_string("it is already in the pool")
-                                        : pool_name_obstacle(draft->volume->name));
+    job_draft_refuse(draft, draft->job->from_pool ? mem_string("it is already in the pool")
+                                                  : pool_name_obstacle(draft->volume->name));
     if (exists)
         return err_up(add_pool_target(txn, draft));
     draft->creates = true;
@@ -226,12 +229,15 @@ int job_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request,
         r = add_new_volume(txn, request->name, request->cluster, out);
     if (r < 0 || out->problem)
         return r < 0 ? err_up(r) : 0;
+    r = state_draft_move(txn, request, fit, out);
+    if (r < 0 || out->job)
+        return err_up(r);
     is_local = request->to_pool || volume_is_pooled(out->volume);
-    add_job(out, VOLUME__JOB_KIND__JOB_MOVE,
-            is_local ? VOLUME__STEP__STEP_COPY : VOLUME__STEP__STEP_LISTEN);
+    job_draft_add_job(out, VOLUME__JOB_KIND__JOB_MOVE,
+                      is_local ? VOLUME__STEP__STEP_COPY : VOLUME__STEP__STEP_LISTEN);
     if (request->to_pool)
         return err_up(draft_move_to_pool(txn, may_create, out));
-    r = add_target(txn, out, request->worker, fit);
+    r = job_draft_add_target(txn, out, request->worker, fit);
     if (is_local)
         out->job->source_seq = out->job->target_seq;
     return err_up(r);
@@ -243,7 +249,7 @@ static int draft_backup(struct txn *txn, const Operator__VolumeBackupPlan *chang
     scope(sites_fini) struct sites sites = {0};
     int r;
 
-    add_job(draft, VOLUME__JOB_KIND__JOB_BACKUP, VOLUME__STEP__STEP_COPY);
+    job_draft_add_job(draft, VOLUME__JOB_KIND__JOB_BACKUP, VOLUME__STEP__STEP_COPY);
     draft->job->sets_plan = changes != NULL;
     r = add_plan(txn, draft, changes);
     if (r == 0)
@@ -278,11 +284,15 @@ int job_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *req
 {
     int r = volume_find(txn, request->name, request->cluster, &out->volume, &out->problem);
 
-    if (r == TABLE_ABSENT && request->plan && volume_name_is_valid(request->name))
+    if (r == TABLE_ABSENT && (request->plan || request->has_time) &&
+        volume_name_is_valid(request->name))
         r = add_new_volume(txn, request->name, request->cluster, out);
     if (r < 0 || out->problem)
         return r < 0 ? err_up(r) : 0;
-    add_job(out, VOLUME__JOB_KIND__JOB_RESTORE, VOLUME__STEP__STEP_COPY);
+    r = state_draft_restore(txn, request, fit, out);
+    if (r < 0 || out->job)
+        return err_up(r);
+    job_draft_add_job(out, VOLUME__JOB_KIND__JOB_RESTORE, VOLUME__STEP__STEP_COPY);
     out->job->replaces = request->replace;
     out->job->sets_plan = !out->volume->backup_plan;
     out->job->snapshot = mem_string(request->snapshot ? request->snapshot : "");
@@ -290,12 +300,17 @@ int job_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *req
     if (r == 0 && out->job->from_pool && !(request->worker && *request->worker))
         r = add_pool_target(txn, out);
     else if (r == 0)
-        r = add_target(txn, out, request->worker, fit);
+        r = job_draft_add_target(txn, out, request->worker, fit);
     return err_up(r < 0 ? r : check_archiver(txn, out));
 }
 
 void job_draft_fini(struct job_draft *draft)
 {
+    for (size_t i = 0; i < draft->companion_count; i++) {
+        volume_record_free(draft->companions[i].volume);
+        job_record_free(draft->companions[i].job);
+    }
+    free(draft->companions);
     volume_record_free(draft->volume);
     job_record_free(draft->job);
     problem_free(draft->problem);

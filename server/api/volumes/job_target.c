@@ -20,7 +20,7 @@ struct candidate {
 struct search {
     const struct sites *sites;
     const struct site *newest; /* May be NULL. */
-    Volume__JobKind kind;
+    const Volume__Job *job;
     const struct job_fit *fit;
     struct job_ties ties;
     char **member_zones; /* The zone of each worker in ties.members, or NULL. */
@@ -63,7 +63,7 @@ static char *copy_obstacle(const struct search *search, const struct site *site)
         return mem_format("worker \"%s\" is still deleting an old copy: try again when `cais "
                           "volumes show` no longer lists it",
                           site_name(site));
-    if (search->kind == VOLUME__JOB_KIND__JOB_MOVE && copy_is_usable(site->copy))
+    if (search->job->kind == VOLUME__JOB_KIND__JOB_MOVE && copy_is_usable(site->copy))
         return mem_format("it is already on worker \"%s\"", site_name(site));
     return NULL;
 }
@@ -102,7 +102,8 @@ static char *task_obstacle(const struct search *search, const State__Worker *wor
     if (search->fit)
         reason = search->fit->obstacle(search->fit->context, services->items, services->count,
                                        worker->seq);
-    return reason ? mem_format("on worker \"%s\", %s", worker->name, reason) : NULL;
+    return reason ? mem_format("on worker \"%s\", %s: choose another worker", worker->name, reason)
+                  : NULL;
 }
 
 /* Return whether a task on the worker uses the volume's copy in the pool. */
@@ -129,12 +130,16 @@ static char *candidate_obstacle(const struct search *search, const struct candid
         return mem_format("the zone \"%s\" of worker \"%s\" is closed: choose another worker",
                           worker->zone, worker->name);
     obstacle = site ? copy_obstacle(search, site) : NULL;
-    if (!obstacle && search->kind == VOLUME__JOB_KIND__JOB_MOVE &&
+    if (!obstacle && search->job->kind == VOLUME__JOB_KIND__JOB_MOVE &&
         volume_is_pooled(search->sites->volume))
         obstacle = pool_worker_obstacle(worker);
     /* The tasks of a usable copy are there already, and use the capacity that they need. */
     if (obstacle || (site && copy_is_usable(site->copy)) || uses_pool(search, worker))
         return obstacle;
+    /* No other worker has that state, and the volume can be moved on afterwards. */
+    if (search->job->from_state && search->job->kind == VOLUME__JOB_KIND__JOB_RESTORE &&
+        !search->fit)
+        return NULL;
     return task_obstacle(search, worker);
 }
 
@@ -265,11 +270,11 @@ static char *search_obstacle(struct search *search)
                       search->obstacle ? search->obstacle : "its cluster has none");
 }
 
-int job_target_find(struct txn *txn, const struct sites *sites, Volume__JobKind kind,
+int job_target_find(struct txn *txn, const struct sites *sites, const Volume__Job *job,
                     const char *worker, const struct job_fit *fit, uint64_t *out_seq,
                     char **out_obstacle)
 {
-    scope(search_fini) struct search search = {sites, sites_newest(sites), kind, fit,
+    scope(search_fini) struct search search = {sites, sites_newest(sites), job, fit,
                                                .name = worker && *worker ? worker : NULL};
     int r = job_ties_read(txn, sites, &search.ties);
 

@@ -24,6 +24,6 @@ struct job_fit {
 
 /* Set either *out_seq, or *out_obstacle to why that is not possible; the caller frees it. `worker`
  * is a name or an id; NULL or "" leaves the choice to this function. `fit` may be NULL. */
-int job_target_find(struct txn *txn, const struct sites *sites, Volume__JobKind kind,
+int job_target_find(struct txn *txn, const struct sites *sites, const Volume__Job *job,
                     const char *worker, const struct job_fit *fit, uint64_t *out_seq,
                     char **out_obstacle);

@@ -16,12 +16,18 @@ bool seq_set_has(const struct seq_set *set, uint64_t seq)
     return false;
 }
 
-static void seq_set_add(struct seq_set *set, uint64_t seq)
+void seq_set_add(struct seq_set *set, uint64_t seq)
 {
     if (seq_set_has(set, seq))
         return;
     set->items = mem_grow(set->items, set->count, sizeof *set->items);
     set->items[set->count++] = seq;
+}
+
+void seq_set_fini(struct seq_set *set)
+{
+    free(set->items);
+    *set = (struct seq_set){0};
 }
 
 struct reader {
@@ -136,7 +142,7 @@ int job_ties_read(struct txn *txn, const struct sites *sites, struct job_ties *o
 
 void job_ties_fini(struct job_ties *ties)
 {
-    free(ties->services.items);
-    free(ties->companions.items);
-    free(ties->members.items);
+    seq_set_fini(&ties->services);
+    seq_set_fini(&ties->companions);
+    seq_set_fini(&ties->members);
 }

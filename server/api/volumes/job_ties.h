@@ -13,6 +13,13 @@ struct seq_set {
 };
 
 bool seq_set_has(const struct seq_set *set, uint64_t seq);
+void seq_set_add(struct seq_set *set, uint64_t seq);
+void seq_set_fini(struct seq_set *set);
+
+static inline void seq_set_fini_scoped(struct seq_set *set)
+{
+    seq_set_fini(set);
+}
 
 struct job_ties {
     struct seq_set services;   /* The ACTIVE services that use it now, or used a copy last. */
@@ -20,7 +27,7 @@ struct job_ties {
     struct seq_set members;    /* The workers that have the other members' volumes. */
 };
 
-/* Call job_ties_fini() also after a failure. */
+/* Add to *out. Call job_ties_fini() also after a failure. */
 int job_ties_read(struct txn *txn, const struct sites *sites, struct job_ties *out);
 void job_ties_fini(struct job_ties *ties);
 

@@ -4,14 +4,16 @@
 #include "server/api/render.h"
 #include "server/api/secretsmanager/value_from.h"
 #include "server/api/volumes/job.h"
+#include "server/api/volumes/standby/standby_orders.h"
 
 struct listing {
     uint64_t worker_seq;
     Volume__SyncResponse *response;
 };
 
-static int add_peer(struct txn *txn, const Volume__Job *job, Volume__Order *order)
+static int add_peer(struct txn *txn, const Volume__Volume *volume, Volume__Order *order)
 {
+    const Volume__Job *job = volume->job;
     scope(worker_record_free) State__Worker *peer = NULL;
     int r = table_worker(txn, order->is_source ? job->target_seq : job->source_seq, &peer);
 
@@ -20,7 +22,9 @@ static int add_peer(struct txn *txn, const Volume__Job *job, Volume__Order *orde
     order->peer_address = mem_string(peer->address);
     order->peer_key = mem_string(peer->key);
     order->port = job->port;
-    return 0;
+    return job->from_state && volume->standby
+               ? err_up(standby_target_port(txn, volume, &order->port))
+               : 0;
 }
 
 int volume_order_add_secret(struct txn *txn, const char *secret, Volume__Order *order)
@@ -87,14 +91,17 @@ static int add_order(void *context, struct txn *txn, uint64_t volume_seq)
     r = order->is_source ? 0 : read_in_place(txn, volume, order);
     if (r < 0)
         return err_up(r);
+    order->from_state = volume->job->from_state;
+    order->state_ms = volume->job->state_ms;
     if (order->kind == VOLUME__JOB_KIND__JOB_MOVE)
-        return err_up(add_peer(txn, volume->job, order));
-    return err_up(add_repository(txn, volume, order));
+        return err_up(add_peer(txn, volume, order));
+    return order->from_state ? 0 : err_up(add_repository(txn, volume, order));
 }
 
 int volume_orders_of_worker(struct txn *txn, uint64_t worker_seq, Volume__SyncResponse *response)
 {
     struct listing listing = {worker_seq, response};
+    int r = table_volumes_of_worker(txn, worker_seq, add_order, &listing);
 
-    return err_up(table_volumes_of_worker(txn, worker_seq, add_order, &listing));
+    return err_up(r < 0 ? r : standby_orders_of_worker(txn, worker_seq, response));
 }

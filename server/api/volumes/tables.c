@@ -1,5 +1,8 @@
 #include "server/api/volumes/tables.h"
 
+#include <errno.h>
+
+#include "server/base/endian.h"
 #include "server/base/err.h"
 #include "storage/record.h"
 
@@ -7,6 +10,10 @@ const struct record_table volume_table = {TABLE_VOLUME, &volume__volume__descrip
                                           .key = {"seq"}};
 const struct record_table volume_copy_table = {TABLE_VOLUME_COPY, &volume__copy__descriptor,
                                                .key = {"volume_seq", "worker_seq"}};
+const struct record_table volume_store_table = {.id = TABLE_VOLUME_STORE,
+                                                .type = &volume__store__descriptor};
+const struct record_table volume_history_table = {.id = TABLE_VOLUME_HISTORY,
+                                                  .type = &volume__history__descriptor};
 
 struct key volume_name_key(uint64_t cluster_seq, const char *name)
 {
@@ -35,6 +42,35 @@ int table_volumes_of_worker(struct txn *txn, uint64_t worker_seq, table_each_seq
     struct key prefix = key_number(worker_seq);
 
     return err_up(record_walk_seqs(txn, TABLE_VOLUME_OF_WORKER, &prefix, 0, each, context));
+}
+
+int table_standbys_of_worker(struct txn *txn, uint64_t worker_seq, table_each_seq each,
+                             void *context)
+{
+    struct key prefix = key_number(worker_seq);
+
+    return err_up(record_walk_seqs(txn, TABLE_STANDBY_OF_WORKER, &prefix, 0, each, context));
+}
+
+static int note_worker(void *context, struct txn *txn, struct bytes key, struct bytes value)
+{
+    (void)txn, (void)value;
+    if (key.len < sizeof(uint64_t))
+        return err_new(-EUCLEAN);
+    *(uint64_t *)context = be64_get(key.base);
+    return WALK_STOP;
+}
+
+int table_next_worker_with_copies(struct txn *txn, uint64_t after_seq, uint64_t *out_seq)
+{
+    struct key from = key_number(after_seq + 1);
+    uint64_t seq = 0;
+    int r = record_walk(txn, TABLE_VOLUME_OF_WORKER, &from, 0, note_worker, &seq);
+
+    if (r < 0 || seq == 0)
+        return r < 0 ? err_up(r) : TABLE_ABSENT;
+    *out_seq = seq;
+    return 0;
 }
 
 bool copy_is_usable(const Volume__Copy *copy)

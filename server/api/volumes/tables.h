@@ -20,8 +20,16 @@ static inline void copy_record_free(Volume__Copy *record)
 }
 SCOPED(Volume__Copy *, copy_record_free);
 
+static inline void store_record_free(Volume__Store *record)
+{
+    volume__store__free_unpacked(record, NULL);
+}
+SCOPED(Volume__Store *, store_record_free);
+
 /* Keyed by seq, and by volume seq and worker seq. */
 extern const struct record_table volume_table, volume_copy_table;
+/* Keyed by worker seq, and by worker seq and volume name. */
+extern const struct record_table volume_store_table, volume_history_table;
 
 /* Return the key in TABLE_VOLUME_NAME. */
 struct key volume_name_key(uint64_t cluster_seq, const char *name);
@@ -36,6 +44,13 @@ int table_volume_is_pooled(struct txn *txn, uint64_t cluster_seq, const char *na
 /* Walk the seqs of the volumes of which the worker has a copy, in any state. */
 int table_volumes_of_worker(struct txn *txn, uint64_t worker_seq, table_each_seq each,
                             void *context);
+
+/* The same for the volumes whose standby copy the worker keeps. */
+int table_standbys_of_worker(struct txn *txn, uint64_t worker_seq, table_each_seq each,
+                             void *context);
+
+/* Get the first worker after `after_seq` that has a copy, or return TABLE_ABSENT. */
+int table_next_worker_with_copies(struct txn *txn, uint64_t after_seq, uint64_t *out_seq);
 
 /* `volume` may be NULL. */
 static inline bool volume_is_pooled(const Volume__Volume *volume)

@@ -35,10 +35,28 @@ int volume_get_or_add(struct apply *a, uint64_t cluster_seq, const char *name, V
     return 0;
 }
 
+/* Call it before the volume's record changes. `standby` is its new one, and may be NULL. */
+static int index_standby(struct apply *a, uint64_t volume_seq, const Volume__Standby *standby)
+{
+    scope(volume_record_free) Volume__Volume *old = NULL;
+    int r = table_get(a->txn, &volume_table, key_number(volume_seq), &old);
+    const uint64_t old_seq = old && old->standby ? old->standby->target_seq : 0;
+    const uint64_t new_seq = standby ? standby->target_seq : 0;
+    const struct key old_key = key_numbers(old_seq, volume_seq);
+    const struct key new_key = key_numbers(new_seq, volume_seq);
+
+    if (r < 0 || old_seq == new_seq)
+        return r < 0 ? err_up(r) : 0;
+    r = old_seq ? record_drop(a->txn, TABLE_STANDBY_OF_WORKER, &old_key) : 0;
+    return err_up(r == 0 && new_seq ? record_mark(a->txn, TABLE_STANDBY_OF_WORKER, &new_key) : r);
+}
+
 int volume_put(struct apply *a, const Volume__Volume *volume)
 {
+    int r = index_standby(a, volume->seq, volume->standby);
+
     apply_changed(a, CHANGE_VOLUME, volume->seq);
-    return err_up(table_put(a->txn, &volume_table, volume));
+    return err_up(r < 0 ? r : table_put(a->txn, &volume_table, volume));
 }
 
 int volume_delete(struct apply *a, const Volume__Volume *volume)
@@ -46,6 +64,8 @@ int volume_delete(struct apply *a, const Volume__Volume *volume)
     struct key key = volume_name_key(volume->cluster_seq, volume->name);
     int r = record_drop(a->txn, TABLE_VOLUME_NAME, &key);
 
+    if (r == 0)
+        r = index_standby(a, volume->seq, NULL);
     apply_changed(a, CHANGE_VOLUME, volume->seq);
     return err_up(r < 0 ? r : table_del(a->txn, &volume_table, volume));
 }

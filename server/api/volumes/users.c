@@ -6,6 +6,7 @@
 
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
+#include "server/api/volumes/standby/standby.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/model/task/member.h"
@@ -63,6 +64,8 @@ static int add_uses(struct search *search, const State__Task *task, const State_
             .volume = volume_stored_name(spec, spec->volumes[i], member),
             .is_written = volume_use(spec, spec->volumes[i]) == VOLUME_WRITTEN,
             .limits_size = volume_size_limit(spec->volumes[i]) != 0,
+            .is_cache = volume_is_cache(spec->volumes[i]),
+            .wants_standby = standby_is_wanted(spec->volumes[i], service),
             .task_seq = task->seq,
             .task_id = mem_string(task->id),
             .service_seq = task->service_seq,

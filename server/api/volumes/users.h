@@ -24,6 +24,8 @@ struct volume_user {
     char *volume; /* Its stored name (server/model/task/volume.h). */
     bool is_written;
     bool limits_size;
+    bool is_cache;      /* By its label. */
+    bool wants_standby; /* As in standby_is_wanted(). */
     uint64_t task_seq;
     char *task_id;
     uint64_t service_seq; /* 0: a standalone task. */

@@ -50,6 +50,19 @@ static void check_destination(struct check *check, const void *message)
         check_parameter(check, "create requires toPool.");
 }
 
+static void check_origin(struct check *check, const void *message)
+{
+    const Operator__RestoreVolumeRequest *request = message;
+
+    if (request->has_time && (request->snapshot || request->plan))
+        check_parameter(check,
+                        "A volume is restored either to a time or from a backup: specify one.");
+    if (request->has_time && request->time <= 0)
+        check_parameter(check, "time must be after 1970.");
+    if (request->alone && !request->has_time)
+        check_parameter(check, "alone requires a time.");
+}
+
 static const struct field_rule plan_rules[] = {
     {"repository", .name = "plan.repository", .max = LIMIT_BACKUP_REPOSITORY_CHARS,
      .text = check_repository},
@@ -75,6 +88,7 @@ const struct field_rule volume_job_rules[] = {
     {"worker", .max = LIMIT_NAME_CHARS},
     {"plan", .rules = plan_rules},
     {.only = "MoveVolume", .check = check_destination},
+    {.only = "RestoreVolume", .check = check_origin},
     {.only = "BackupVolume", .check = check_plan_only},
     {"snapshot", .max = LIMIT_SNAPSHOT_CHARS, .valid = is_snapshot_id,
      .error = "snapshot must be an id of 4 to {max} hex digits, as `restic snapshots` shows it. "

@@ -15,7 +15,7 @@
 #include "server/api/kit/peek.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
-#include "server/api/volumes/tables.h"
+#include "server/api/volumes/standby/standby.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -528,9 +528,23 @@ static int add_volume_if_known(struct txn *txn, const State__Task *task, const c
     return 0;
 }
 
-/* Fill in existing_volumes and pool_volumes. Reads nothing if `definition` has no shared volume. A
+static int add_if_lasting(const struct assembly *all, const State__Task *task,
+                          const Ecs__Volume *volume, const char *name,
+                          Worker__Assignment *assignment)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    int r = task->service_seq ? table_service(all->dispatch->turn->txn, task->service_seq, &service)
+                              : 0;
+
+    if (r >= 0 && !settings_are_before(all->settings, LEVEL_STANDBYS) &&
+        standby_is_wanted(volume, service))
+        ADD(assignment, lasting_volumes, mem_string(name));
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* Fill in the assignment's lists of volumes. Reads nothing if `definition` has no shared volume. A
  * task that does not find one of them fails instead of starting on an empty directory. */
-static int existing_volumes_add(struct txn *txn, const State__Task *task,
+static int existing_volumes_add(const struct assembly *all, const State__Task *task,
                                 const Ecs__RegisterTaskDefinitionRequest *definition,
                                 Worker__Assignment *assignment)
 {
@@ -544,7 +558,9 @@ static int existing_volumes_add(struct txn *txn, const State__Task *task,
             continue;
         member = task_member_name(task);
         name = volume_stored_name(definition, definition->volumes[i], member);
-        r = add_volume_if_known(txn, task, name, assignment);
+        r = add_volume_if_known(all->dispatch->turn->txn, task, name, assignment);
+        if (r == 0 && volume_use(definition, definition->volumes[i]) == VOLUME_WRITTEN)
+            r = add_if_lasting(all, task, definition->volumes[i], name, assignment);
     }
     return err_up(r);
 }
@@ -570,7 +586,7 @@ static int add_start_terms(struct assembly *all, const State__Task *task,
     if (r >= 0)
         r = efs_grants_add(turn->txn, all->settings, spec, task->worker_seq, turn->wall_ms,
                            assignment);
-    return err_up(r < 0 ? r : existing_volumes_add(turn->txn, task, spec, assignment));
+    return err_up(r < 0 ? r : existing_volumes_add(all, task, spec, assignment));
 }
 
 /* The task's definition must have been added already. */

@@ -9,7 +9,9 @@
 #include "server/api/ecs/instance/shutdown.h"
 #include "server/api/operation.h"
 #include "server/api/render.h"
+#include "server/api/volumes/standby/standby.h"
 #include "server/consensus/core/visibility.h"
+#include "server/manager/core_loop.h"
 #include "server/model/task/interruption.h"
 #include "server/model/task/task_phase.h"
 #include "server/net/tls/identity.h"
@@ -147,6 +149,7 @@ static int check_task(void *context, struct txn *txn, uint64_t seq)
 static int advance(struct progress *progress, struct txn *txn)
 {
     const State__Worker *worker = progress->worker;
+    bool has_moves = false;
     int r;
 
     if (progress->step == SHUTDOWN__STEP__RESUME) {
@@ -159,7 +162,12 @@ static int advance(struct progress *progress, struct txn *txn)
         return 0;
     }
     r = table_all_workers(txn, 0, find_other_worker, progress);
-    return err_up(r < 0 ? r : table_tasks_of_worker(txn, worker->seq, 0, check_task, progress));
+    if (r == 0)
+        r = table_tasks_of_worker(txn, worker->seq, 0, check_task, progress);
+    if (r == 0 && progress->has_other_worker)
+        r = standby_moves_remain(txn, worker, core_loop_wall_ms(), &has_moves);
+    progress->is_done &= !has_moves;
+    return err_up(r);
 }
 
 /* ---- requests */

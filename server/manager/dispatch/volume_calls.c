@@ -6,10 +6,12 @@
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
 #include "proto/limits/volumes.h"
+#include "server/api/render.h"
 #include "server/api/state/tables.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/inventory.h"
 #include "server/api/volumes/orders.h"
+#include "server/api/volumes/standby/history.h"
 #include "server/base/crc32c.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
@@ -99,6 +101,7 @@ static void submit(struct volume_calls *calls, struct waiting *waiting,
     report->results = steal(request->results);
     report->n_results = request->n_results;
     request->n_results = 0;
+    MOVE_LIST(report, rounds, request, rounds);
     submission->report = report;
     atomic_init(&submission->references, 2);
     submission->call = (struct call){.operation = &report_volumes_operation,
@@ -118,16 +121,21 @@ struct reading {
     struct core_status status; /* Read first, so the transaction shows at least its index. */
 };
 
+static void add_to_digest(Volume__SyncResponse *response, const ProtobufCMessage *order)
+{
+    scope(buffer_fini) struct buffer packed = {0};
+
+    protobuf_c_message_pack(order,
+                            buffer_extend(&packed, protobuf_c_message_get_packed_size(order)));
+    response->digest = crc32c(response->digest, packed.base, packed.len);
+}
+
 static void add_orders_to_digest(Volume__SyncResponse *response)
 {
-    for (size_t i = 0; i < response->n_orders; i++) {
-        scope(buffer_fini) struct buffer packed = {0};
-
-        volume__order__pack(
-            response->orders[i],
-            buffer_extend(&packed, volume__order__get_packed_size(response->orders[i])));
-        response->digest = crc32c(response->digest, packed.base, packed.len);
-    }
+    for (size_t i = 0; i < response->n_orders; i++)
+        add_to_digest(response, &response->orders[i]->base);
+    for (size_t i = 0; i < response->n_standbys; i++)
+        add_to_digest(response, &response->standbys[i]->base);
 }
 
 enum answer { IF_CHANGED, NOW, NOW_STORED };
@@ -266,8 +274,10 @@ static bool needs_command(struct txn *txn, const State__Worker *worker,
                           const Volume__SyncRequest *request)
 {
     scope(copy_edits_fini) struct copy_edits edits = {0};
+    bool has_news;
 
-    return request->n_results > 0 || *request->erased_file_system ||
+    return request->n_results > 0 || request->n_rounds > 0 || *request->erased_file_system ||
+           history_compare(txn, worker->seq, request->inventory, &has_news) < 0 || has_news ||
            inventory_compare(txn, worker, request->inventory, core_loop_wall_ms(), &edits) < 0 ||
            edits.count > 0;
 }
@@ -300,7 +310,8 @@ static void accept_call(struct volume_calls *calls, const struct reading *readin
     waiting->erasure_turn = calls->erasure_turn;
     if (!waiting->is_eraser && *request->erased_file_system)
         *request->erased_file_system = '\0';
-    reports = request->inventory || request->n_results > 0 || *request->erased_file_system;
+    reports = request->inventory || request->n_results > 0 || request->n_rounds > 0 ||
+              *request->erased_file_system;
     if (!reports)
         answer(reading, waiting, IF_CHANGED);
     else if (needs_command(reading->txn, worker, request))
@@ -345,7 +356,7 @@ static const char *check_request(const Volume__SyncRequest *request)
 {
     if (!request)
         return "the message is not this call's request";
-    if (request->n_results > LIMIT_WORKER_VOLUMES)
+    if (request->n_results > LIMIT_WORKER_VOLUMES || request->n_rounds > LIMIT_WORKER_VOLUMES)
         return "there are too many results";
     return request->inventory ? inventory_problem(request->inventory) : NULL;
 }

@@ -55,7 +55,7 @@ int planning_run_task(struct planning *planning, const Ecs__RunTaskRequest *requ
                       Command__Command *command, uint64_t *out_token,
                       Command__Problem **out_problem);
 
-/* Return whether this is a MoveVolume or a RestoreVolume. */
+/* Return whether this is a MoveVolume, a RestoreVolume or a PlaceStandby. */
 bool planning_chooses_target(const ProtobufCMessage *request);
 /* For such a request, check or choose its worker and replace it with that worker's id; or set
  * *out_problem if it is refused. */

@@ -114,6 +114,26 @@ bool volume_size_is_valid(const Ecs__DockerVolumeConfiguration *docker)
                      docker->scope == ECS__SCOPE__VALUE__shared);
 }
 
+static const char *standby_label(const Ecs__DockerVolumeConfiguration *docker)
+{
+    for (size_t i = 0; docker && i < docker->n_labels; i++)
+        if (text_equals(docker->labels[i]->key, VOLUME_STANDBY_LABEL))
+            return docker->labels[i]->value;
+    return NULL;
+}
+
+bool volume_is_cache(const Ecs__Volume *volume)
+{
+    return text_equals(standby_label(volume->docker_volume_configuration), "off");
+}
+
+bool volume_standby_is_valid(const Ecs__DockerVolumeConfiguration *docker)
+{
+    const char *value = standby_label(docker);
+
+    return !value || text_equals(value, "on") || text_equals(value, "off");
+}
+
 bool volume_options_are_known(const Ecs__DockerVolumeConfiguration *docker)
 {
     static const char *const keys[] = {"type", "o", "device"};

@@ -40,6 +40,15 @@ uint64_t volume_size_limit(const Ecs__Volume *volume);
 /* Return whether VOLUME_SIZE_OPTION is absent, or is valid and a shared volume's only option. */
 bool volume_size_is_valid(const Ecs__DockerVolumeConfiguration *docker);
 
+/* With this label set to "off", a shared volume is a cache: it gets no snapshots and no standby
+ * copy. */
+#define VOLUME_STANDBY_LABEL "cais.standby"
+
+bool volume_is_cache(const Ecs__Volume *volume);
+
+/* Return whether that label is absent, "on" or "off". */
+bool volume_standby_is_valid(const Ecs__DockerVolumeConfiguration *docker);
+
 /* A docker label of this name, followed by a mount point's containerPath, names the part of the
  * volume that is mounted there. */
 #define SUBPATH_LABEL "cais.subpath:"

@@ -78,6 +78,8 @@ static void check_driver_options(struct check *check, const void *message)
         check_client(check, "The driver option " VOLUME_SIZE_OPTION
                             " must be a size from " VOLUME_SIZE_RANGE
                             ", and the only option of a volume with the scope shared.");
+    if (!volume_standby_is_valid(message))
+        check_client(check, "The volume label " VOLUME_STANDBY_LABEL " must be on or off.");
 }
 
 static const struct field_rule docker_volume_rules[] = {

@@ -5,7 +5,7 @@
 #include "server/api/operation.h"
 #include "server/api/volumes/apply.h"
 #include "server/consensus/core/visibility.h"
-#include "server/manager/features/volumes/volume_scan.h"
+#include "server/manager/features/volumes/standby_scan.h"
 #include "server/system/log.h"
 
 enum { SCAN_MS = 1000 };
@@ -13,11 +13,24 @@ enum { SCAN_MS = 1000 };
 struct volume_jobs {
     struct controller controller;
     unsigned pending_count; /* Commands that the core has not completed. */
+    uint64_t scan_count;
 };
 
-/* Internal operation: clients cannot call it. */
+/* Internal operations: clients cannot call them. */
 static const struct operation advance_volume = {
     .name = "AdvanceVolume", .request = &volume__advance__descriptor, .kind = OPERATION_CHANGES};
+static const struct operation place_standby = {.name = "PlaceStandby",
+                                               .request = &volume__place_standby__descriptor,
+                                               .kind = OPERATION_CHANGES};
+
+static const struct operation *operation_of(const ProtobufCMessage *request)
+{
+    if (request->descriptor == &operator__move_volume_request__descriptor)
+        return operation_named("MoveVolume");
+    if (request->descriptor == &operator__restore_volume_request__descriptor)
+        return operation_named("RestoreVolume");
+    return request->descriptor == advance_volume.request ? &advance_volume : &place_standby;
+}
 
 static struct volume_jobs *jobs_of(struct controller *controller)
 {
@@ -50,10 +63,12 @@ static uint64_t volume_jobs_run(struct controller *controller)
     r = read_stale(controller->host.env, &txn);
     if (r == 0)
         r = volume_scan(txn, controller->wall_ms, &commands);
+    if (r == 0)
+        r = standby_scan(txn, controller->wall_ms, jobs_of(controller)->scan_count++, &commands);
     if (r < 0)
         log_error("volume_jobs.failed error=\"%s\"", strerror(-r));
     for (size_t i = 0; i < commands.count; i++)
-        submit(controller, &advance_volume, &commands.items[i]->base);
+        submit(controller, operation_of(commands.items[i]), commands.items[i]);
     return controller->now_ms + SCAN_MS;
 }
 

@@ -1,6 +1,6 @@
 /*
- * The controller for the jobs of shared volumes. Once a second it submits what volume_scan.h finds.
- * Apply moves a job from step to step, so no move waits for this controller.
+ * The controller for the jobs of shared volumes. Once a second it submits what volume_scan.h and
+ * standby_scan.h find. Apply moves a job from step to step, so no move waits for this controller.
  */
 #pragma once
 

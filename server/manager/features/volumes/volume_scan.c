@@ -23,19 +23,24 @@ struct survey {
     size_t due_count;
 };
 
-/* `problem` is copied, and may be NULL. */
-static void add_command(struct survey *survey, const Volume__Volume *volume, const char *problem)
+void volume_commands_add(struct volume_commands *commands, ProtobufCMessage *request)
 {
-    Volume__Advance *advance;
+    if (commands->count < VOLUME_SCAN_COMMANDS)
+        commands->items[commands->count++] = request;
+    else
+        message_free(request);
+}
 
-    if (survey->commands->count == VOLUME_SCAN_COMMANDS)
-        return;
-    advance = (Volume__Advance *)message_new(&volume__advance__descriptor);
+void volume_commands_advance(struct volume_commands *commands, const Volume__Volume *volume,
+                             const char *problem)
+{
+    Volume__Advance *advance = (Volume__Advance *)message_new(&volume__advance__descriptor);
+
     advance->volume_seq = volume->seq;
     advance->job_id = volume->job ? volume->job->id : 0;
     advance->step = volume->job ? volume->job->step : VOLUME__STEP__STEP_LISTEN;
     advance->problem = mem_string(problem ? problem : "");
-    survey->commands->items[survey->commands->count++] = advance;
+    volume_commands_add(commands, &advance->base);
 }
 
 /* ---- jobs in progress */
@@ -103,7 +108,7 @@ static int check_job(struct survey *survey, const Volume__Volume *volume)
     problem = job_obstacle(&sites);
     r = problem ? 0 : find_timeout(survey, &sites, &problem);
     if (problem)
-        add_command(survey, volume, problem);
+        volume_commands_advance(survey->commands, volume, problem);
     return err_up(r);
 }
 
@@ -135,10 +140,10 @@ static int start_backup(struct survey *survey, uint64_t volume_seq)
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     if (draft.problem) {
-        add_command(survey, volume, draft.problem->text);
+        volume_commands_advance(survey->commands, volume, draft.problem->text);
     } else if (!worker_is_busy(survey, draft.job->source_seq)) {
         count_backup(survey, draft.job->source_seq);
-        add_command(survey, volume, NULL);
+        volume_commands_advance(survey->commands, volume, NULL);
     }
     return 0;
 }

@@ -19,9 +19,15 @@ enum {
 };
 
 struct volume_commands {
-    Volume__Advance *items[VOLUME_SCAN_COMMANDS];
+    ProtobufCMessage *items[VOLUME_SCAN_COMMANDS];
     size_t count;
 };
+
+/* Takes ownership of `request`, which is dropped if the list is full. */
+void volume_commands_add(struct volume_commands *commands, ProtobufCMessage *request);
+/* Add an Advance. `problem` is copied, and may be NULL. */
+void volume_commands_advance(struct volume_commands *commands, const Volume__Volume *volume,
+                             const char *problem);
 
 /* Backups that have waited longest come first. The caller frees the items, also after a failure. */
 int volume_scan(struct txn *txn, uint64_t wall_ms, struct volume_commands *out);
