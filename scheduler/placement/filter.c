@@ -89,6 +89,9 @@ static enum place_reason check_rules(const struct view *view, const struct place
         return PLACE_VOLUME_POOL;
     if (reason == PLACE_OK && group->volumes.count && volumes_exclude(&group->volumes, worker->seq))
         return PLACE_VOLUME;
+    if (reason == PLACE_OK && group->volumes.holds &&
+        volumes_are_elsewhere(&group->volumes, worker->seq))
+        return PLACE_VOLUME_HOME;
     if (reason == PLACE_OK && group->rules->distinct && count_group_tasks(group, worker) > 0)
         return PLACE_DISTINCT;
     return reason;

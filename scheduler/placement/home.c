@@ -187,3 +187,27 @@ void home_place_preferring(struct view *view, const struct place_group *group,
     place_by_shares(view, &rest, shares, &others);
     place_result_merge(view, out, &others);
 }
+
+/* ---- standalone tasks */
+
+void home_place_standalone(struct view *view, const struct place_group *group, size_t volume_count,
+                           const struct shares *shares, struct place_result *out)
+{
+    struct place_group part = *group;
+    struct place_result others;
+
+    part.volumes.holds = true;
+    if (volume_count > group->volumes.count || volumes_on_workers(&group->volumes))
+        part.count = 1;
+    home_place_preferring(view, &part, shares, out);
+    if (part.count == group->count)
+        return;
+    if (out->placed == 0) {
+        out->unplaced = group->count;
+        return;
+    }
+    part.volumes.home_seq = out->workers[0];
+    part.count = group->count - 1;
+    place_by_shares(view, &part, shares, &others);
+    place_result_merge(view, out, &others);
+}

@@ -27,5 +27,10 @@ void home_place(struct view *view, const struct place_group *group, const struct
 void home_place_preferring(struct view *view, const struct place_group *group,
                            const struct shares *shares, struct place_result *out);
 
+/* Place held standalone tasks, which mount `volume_count` volumes, including new ones. They go to
+ * one worker, unless all those are in the pool. Tasks that it cannot run are unplaced. */
+void home_place_standalone(struct view *view, const struct place_group *group, size_t volume_count,
+                           const struct shares *shares, struct place_result *out);
+
 /* Return whether one of the service's tasks on the worker is stopping. `service` may be NULL. */
 bool home_is_being_freed(const struct worker *worker, const struct service *service);

@@ -34,6 +34,7 @@ static const char *const reason_names[] = {
     [PLACE_MEMBER_OF] = "MemberOf placement constraint unsatisfied.",
     [PLACE_VOLUME_POOL] = "VOLUME",
     [PLACE_VOLUME] = "VOLUME",
+    [PLACE_VOLUME_HOME] = "VOLUME",
     [PLACE_DISTINCT] = "DistinctInstance placement constraint unsatisfied.",
     [PLACE_CPU] = "RESOURCE:CPU",
     [PLACE_MEMORY] = "RESOURCE:MEMORY",
@@ -166,6 +167,9 @@ char *place_hint_text(enum place_reason reason, const char *missing)
         return mem_string("A volume in the pool needs workers with the setting file-system-pool.");
     case PLACE_VOLUME:
         return mem_string("See `cais volumes list`, and delete it with `cais volumes remove`.");
+    case PLACE_VOLUME_HOME:
+        return mem_string("No worker that could run the task has the data of all its volumes. To "
+                          "accept empty ones, give the task the tag " VOLUMES_TAG "=prefer.");
     case PLACE_ATTRIBUTE:
         return missing ? missing_attribute_hint(missing) : NULL;
     case PLACE_MEMBER_OF:
@@ -302,7 +306,9 @@ void place(struct view *view, const struct place_request *request, struct place_
     else
         group.task_group = task_group_hold(view, request->cluster_seq, request->group);
     shares_set(view, &shares, request->shares, request->share_count);
-    if (group.volumes.count > 0)
+    if (request->policy == VOLUMES_HOLD && request->volumes.count > 0)
+        home_place_standalone(view, &group, request->volumes.count, &shares, out);
+    else if (request->policy != VOLUMES_ANY && group.volumes.count > 0)
         home_place_preferring(view, &group, &shares, out);
     else
         place_by_shares(view, &group, &shares, out);

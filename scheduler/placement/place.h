@@ -39,7 +39,8 @@ struct place_request {
     const struct view_quantity *resources;
     size_t resource_count;
     struct view_rules rules;
-    struct view_volumes volumes;     /* Workers that have them are preferred. */
+    struct view_volumes volumes;
+    enum service_volumes policy;     /* VOLUMES_DEFAULT counts as VOLUMES_PREFER. */
     const char *group;               /* Task group of standalone tasks; NULL: none. */
     const struct view_share *shares; /* As in view_service. */
     size_t share_count;
@@ -60,6 +61,7 @@ enum place_reason {
     PLACE_MEMBER_OF,   /* A memberOf constraint excludes the rest. */
     PLACE_VOLUME_POOL, /* The rest cannot use a volume that is in the file system pool. */
     PLACE_VOLUME,      /* The rest have a copy of a volume that no task may use. */
+    PLACE_VOLUME_HOME, /* The rest lack the data of a volume that holds a standalone task. */
     PLACE_DISTINCT,    /* distinctInstance: the worker already has a task of the group. */
     PLACE_CPU,
     PLACE_MEMORY,

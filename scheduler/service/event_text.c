@@ -80,6 +80,13 @@ char *event_stuck(const char *service)
                       service);
 }
 
+char *event_one_writer(const char *service)
+{
+    return mem_format("(service %s) runs only one task, because a shared volume has one writer. If "
+                      "its tasks can share their data, set the tag " VOLUMES_TAG "=share.",
+                      service);
+}
+
 char *event_completed(const char *service, const char *deployment_id)
 {
     return mem_format("(service %s) (deployment %s) deployment completed.", service, deployment_id);

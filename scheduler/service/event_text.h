@@ -7,6 +7,7 @@
 
 char *event_unplaced(const char *service, const struct place_result *result);
 char *event_stuck(const char *service);
+char *event_one_writer(const char *service);
 char *event_completed(const char *service, const char *deployment_id);
 char *event_steady(const char *service);
 

@@ -80,10 +80,25 @@ static void update_health(struct context *context)
         work_queue_add_at(context->view, context->service, next_ms + HEALTH_BATCH_MS);
 }
 
+static bool is_sole_writer(const struct context *context)
+{
+    return context->service->is_sole_writer && !context->alone && context->primary &&
+           context->primary->written_count > 0;
+}
+
+/* Requests for a second writer are refused, but a rollback or a scaling action can still lead to
+ * such a desired count. */
+static bool is_capped(const struct context *context)
+{
+    return is_sole_writer(context) && context->service->desired_count > 1;
+}
+
 static uint32_t desired_count(const struct context *context)
 {
     if (context->service->status != VIEW_SERVICE_ACTIVE)
         return 0;
+    if (is_capped(context))
+        return 1;
     return context->alone ? context->primary->desired_count : context->service->desired_count;
 }
 
@@ -123,6 +138,10 @@ static void decide(struct context *context)
         .rollout = rollout(context),
         .exclusive = service->tags.exclusive,
     };
+    if (is_sole_writer(context)) {
+        context->now.minimum_percent = 0;
+        context->now.maximum_percent = 100;
+    }
     list_each (link, &service->deployments) {
         struct deployment *deployment = list_entry(link, struct deployment, link);
 
@@ -137,6 +156,10 @@ static void decide(struct context *context)
         context->primary ? absent_count_spares(context->primary, context->now.desired_count) : 0;
     if (context->spares > 0)
         ignore_spares(context);
+    if (is_capped(context)) {
+        context->next.stuck = true;
+        context->next.steady = false;
+    }
 }
 
 /* ---- starts */
@@ -453,7 +476,7 @@ static void report_stuck(struct context *context)
     struct service *service = context->service;
 
     if (context->next.stuck && !service->stuck_reported)
-        add_event(context, event_stuck(service->name));
+        add_event(context, (is_capped(context) ? event_one_writer : event_stuck)(service->name));
     service->stuck_reported = context->next.stuck;
 }
 

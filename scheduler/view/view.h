@@ -208,6 +208,7 @@ struct view_service {
     uint32_t minimum_healthy_percent;
     uint32_t maximum_percent; /* Below 100 counts as 100, or the service could never be complete. */
     bool steady;              /* state.Service.steady */
+    bool is_sole_writer;      /* If its tasks write a shared volume, only one may run. */
     bool has_returned;        /* state.Service.has_returned */
     /* Grace period in which no task is replaced as unhealthy for its load balancers. */
     uint64_t grace_ms;

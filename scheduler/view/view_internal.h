@@ -184,6 +184,7 @@ struct service {
     uint32_t minimum_healthy_percent;
     uint32_t maximum_percent;
     bool steady;
+    bool is_sole_writer;
     bool has_returned;
     uint64_t grace_ms;
     bool independent;

@@ -277,6 +277,7 @@ void view_put_service(struct view *view, const struct view_service *from)
     service->minimum_healthy_percent = from->minimum_healthy_percent;
     service->maximum_percent = from->maximum_percent;
     service->steady = from->steady;
+    service->is_sole_writer = from->is_sole_writer;
     service->has_returned = from->has_returned;
     service->grace_ms = from->grace_ms;
     if (service->independent != from->independent)

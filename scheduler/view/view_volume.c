@@ -241,3 +241,27 @@ bool volumes_exclude(const struct volume_set *set, uint64_t worker_seq)
     }
     return false;
 }
+
+/* A copy that started empty counts only if all have. */
+static bool is_elsewhere(const struct volume *volume, uint64_t worker_seq)
+{
+    const struct copy *own = seqmap_get(&volume->copies, worker_seq), *copy;
+
+    if (own && own->state != VIEW_COPY_USABLE)
+        return true;
+    for (size_t at = 0; (copy = seqmap_next(&volume->copies, &at));)
+        if (copy->state != VIEW_COPY_RETIRED &&
+            (!own || (own->started_empty && !copy->started_empty)))
+            return true;
+    return false;
+}
+
+bool volumes_are_elsewhere(const struct volume_set *set, uint64_t worker_seq)
+{
+    if (set->home_seq != 0)
+        return worker_seq != set->home_seq;
+    for (size_t i = 0; set->holds && i < set->count; i++)
+        if (!set->items[i]->is_pooled && is_elsewhere(set->items[i], worker_seq))
+            return true;
+    return false;
+}

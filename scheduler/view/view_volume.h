@@ -39,6 +39,9 @@ struct volume_set {
     struct volume **items;
     size_t count;
     size_t tying;
+    /* For standalone tasks, which cannot wait for a home (home.h). */
+    bool holds;        /* Workers without the data are excluded. */
+    uint64_t home_seq; /* If not 0, all other workers are excluded. */
 };
 
 /* Replace the volumes that a deployment names. `from` is NULL when it is freed. */
@@ -67,5 +70,7 @@ const struct volume *volumes_on_workers(const struct volume_set *set);
 bool volumes_lack_pool(const struct volume_set *set, const struct worker *worker);
 /* Return whether the worker has a directory of one of these names that no task may use. */
 bool volumes_exclude(const struct volume_set *set, uint64_t worker_seq);
+/* Return whether the set holds its tasks, and on another worker. */
+bool volumes_are_elsewhere(const struct volume_set *set, uint64_t worker_seq);
 
 void view_volumes_free(struct view *view);

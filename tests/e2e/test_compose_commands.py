@@ -174,7 +174,7 @@ def test_run_refuses_volumes_on_two_workers(project):
     project.up()
     first, second = project.lab.workers()
     wait_until("both volumes are reported", lambda: len(compose.volumes(project.lab)) == 2)
-    assert "move one" in refusal(project, "run", "-v", f"{second}:/other", first, "true")
+    assert "on different workers" in refusal(project, "run", "-v", f"{second}:/other", first, "true")
 
 
 @pytest.mark.slow

@@ -105,7 +105,7 @@ def test_a_volume_is_not_rebuilt_under_a_running_task(lab, project):
         volumes=[{"name": "app_data", "dockerVolumeConfiguration": {"scope": "shared", "driverOpts": {"cais.size": "1G"}}}],
         containerDefinitions=[{"name": "main", "image": project.variables["IMAGE"], "memory": 64, "command": ["true"],
                                "mountPoints": [{"sourceVolume": "app_data", "containerPath": "/data"}]}])
-    arn = ecs.run_task(taskDefinition="limited")["tasks"][0]["taskArn"]
+    arn = ecs.run_task(taskDefinition="limited", tags=[{"key": "cais:volumes", "value": "share"}])["tasks"][0]["taskArn"]
     task = wait_until("it fails", lambda: (task := ecs.describe_tasks(tasks=[arn])["tasks"][0])["lastStatus"] == "STOPPED" and task)
     assert "a task without that limit uses it" in str(task)
     assert project.shell("a", "touch /data/more; ls /data").split() == ["more", "seed"]

@@ -158,6 +158,8 @@ static ProtobufCMessage *create_service(const struct sim_client_order *order)
         add_tag(request, "cais:members", "on");
     if (order->is_held)
         add_tag(request, "cais:volumes", "hold");
+    else if (text_starts_with(order->family, FACT_LOOSE_VOLUME))
+        add_tag(request, "cais:volumes", "prefer");
     if (*order->group)
         add_load_balancer(request, order->group, order->grace_s);
     return &request->base;

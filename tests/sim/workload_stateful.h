@@ -4,7 +4,7 @@
  * workload_volumes.h.
  *
  *   pg       one task that its volume holds by default
- *   report   one task that shares that volume, with cais:volumes=hold
+ *   report   one task that shares that volume, with cais:volumes=share
  *   cache    one task that only prefers its volume, FACT_LOOSE_VOLUME
  *   etcd     members with volumes and health checks
  *   peer     members without volumes, which drains and rebalancing move

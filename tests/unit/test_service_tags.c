@@ -26,7 +26,11 @@ static const struct {
     {"cais:rebalance", "yes", "on or off", {0}},
     {"cais:volumes", "hold", NULL, {.volumes = VOLUMES_HOLD}},
     {"cais:volumes", "any", NULL, {.volumes = VOLUMES_ANY}},
-    {"cais:volumes", "", "hold, prefer or any", {0}},
+    {"cais:volumes", "share", NULL, {.volumes = VOLUMES_HOLD, .shares = true}},
+    {"cais:volumes", "", "hold, share, prefer or any", {0}},
+    {"cais:failover-after", "5", NULL, {.exclusive = true, .lease_ms = 5000, .failover_ms = 5000}},
+    {"cais:failover-after", "4", "from 5 to 3600", {0}},
+    {"cais:failover-after", "3601", "from 5 to 3600", {0}},
     {"cais:members", "on", NULL, {.members = true}},
     {"cais:members", "3", "on or off", {0}},
     {"cais:exclusive", "on", NULL, {.exclusive = true}},
@@ -56,6 +60,8 @@ TEST(service_tags_are_parsed_or_refused, .rows = ROWS(rows))
     ck_assert_int_eq(out.stop_first, rows[_i].expected.stop_first);
     ck_assert_int_eq(out.rebalance, rows[_i].expected.rebalance);
     ck_assert_int_eq(out.volumes, rows[_i].expected.volumes);
+    ck_assert_int_eq(out.shares, rows[_i].expected.shares);
+    ck_assert_int_eq(out.failover_ms, rows[_i].expected.failover_ms);
     ck_assert_int_eq(out.members, rows[_i].expected.members);
     ck_assert_int_eq(out.exclusive, rows[_i].expected.exclusive);
     ck_assert_int_eq(out.lease_ms, rows[_i].expected.lease_ms);

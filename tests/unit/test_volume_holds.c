@@ -162,7 +162,7 @@ TEST(managed_scaling_keeps_a_machine_whose_volume_holds_a_service)
 /* The other service only prefers the volume, and has used it last. */
 TEST(managed_scaling_keeps_a_held_volume_that_is_shared)
 {
-    add_service("dump", SHARED("data"), MOUNT("data"), 2, W1);
+    add_tagged_service("dump", SHARED("data"), MOUNT("data"), SHARING, 2, W1);
     call("TagResource",
          "{'resourceArn':'" ARN "dump','tags':[{'key':'cais:volumes','value':'prefer'}]}");
     end_task(W1, 1);

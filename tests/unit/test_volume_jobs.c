@@ -54,7 +54,7 @@ TEST(the_workers_of_a_move_know_each_other)
 
 TEST(stop_lasts_until_the_last_user_has_stopped)
 {
-    add_service("reader", SHARED("data"), MOUNT("data"), 2, W1);
+    add_tagged_service("reader", SHARED("data"), MOUNT("data"), SHARING, 2, W1);
     start_move();
     run_until(STOP);
     end_task(W1, 1);

@@ -221,7 +221,8 @@ TEST(a_volume_whose_data_is_out_of_reach_is_not_created_empty)
 
 TEST(a_volume_with_a_size_limit_stays_out_of_the_pool)
 {
-    add_service("limited", SIZED("shared", "'cais.size':'1GiB'"), MOUNT("data"), 2, W1);
+    add_tagged_service("limited", SIZED("shared", "'cais.size':'1GiB'"), MOUNT("data"), SHARING, 2,
+                       W1);
     start_move_to_pool();
     ck_assert_refused_with("which the pool cannot enforce");
 }
@@ -244,8 +245,10 @@ TEST(a_bad_size_limit_is_refused, .rows = ROWS(bad_limits))
 
 /* ---- tasks */
 
-TEST(a_single_writer_becomes_exclusive)
+TEST(a_single_writer_becomes_exclusive_whatever_its_percentages)
 {
+    call("UpdateService", "{'service':'db','deploymentConfiguration':{'maximumPercent':200}}");
+    ck_assert_done();
     move_to_pool();
     ck_assert(start_task(2, W2));
     ck_assert_uint_eq(lease_of(2), SERVICE_LEASE_DEFAULT_SECONDS * 1000);
@@ -256,6 +259,7 @@ TEST(a_single_writer_becomes_exclusive)
 TEST(several_writers_do_not_become_exclusive)
 {
     move_to_pool();
+    tag_service("cais:volumes", "share");
     update_service("db", 2, NULL, false);
     ck_assert(start_task(2, W1));
     ck_assert(start_task(3, W2));

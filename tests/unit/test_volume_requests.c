@@ -55,7 +55,8 @@ static void start_backup(void)
 
 static void run_standalone_task(void)
 {
-    call("StartTask", "{'taskDefinition':'db','containerInstances':['%s']}", id_of(W1));
+    call("StartTask", "{'taskDefinition':'db','containerInstances':['%s'],'tags':[" SHARING "]}",
+         id_of(W1));
 }
 
 static void move_away(void)
@@ -167,6 +168,9 @@ TEST(a_second_volume_follows_the_first)
 
 TEST(a_member_avoids_the_workers_and_zones_of_the_others)
 {
+    call("TagResource",
+         "{'resourceArn':'arn:aws:ecs:us-east-1:000000000000:service/default/db','tags':[" SHARING
+         "]}");
     call("UpdateService", "{'service':'db','desiredCount':2}");
     join(W4, "c", version_text, "");
     join(W4 + 1, "d", version_text, "");

@@ -279,9 +279,11 @@ static inline void end_task(unsigned worker, unsigned task)
 #define SHARED(name) "{'name':'" name "','dockerVolumeConfiguration':{'scope':'shared'}}"
 #define MOUNT(name)  "{'sourceVolume':'" name "','containerPath':'/" name "'}"
 
+#define SHARING "{'key':'cais:volumes','value':'share'}"
+
 /* Create a service, and run its task with this number on the worker. */
-static inline void add_service(const char *name, const char *volumes, const char *mounts,
-                               unsigned task, unsigned worker)
+static inline void add_tagged_service(const char *name, const char *volumes, const char *mounts,
+                                      const char *tags, unsigned task, unsigned worker)
 {
     scope(service_record_free) State__Service *service = NULL;
 
@@ -292,12 +294,18 @@ static inline void add_service(const char *name, const char *volumes, const char
     ck_assert_done();
     call("CreateService",
          "{'serviceName':'%s','taskDefinition':'%s','desiredCount':1,'deploymentConfiguration':"
-         "{'minimumHealthyPercent':0,'maximumPercent':100}}",
-         name, name);
+         "{'minimumHealthyPercent':0,'maximumPercent':100},'tags':[%s]}",
+         name, name, tags);
     ck_assert_done();
     service = service_of(w.result->seq);
     place_tasks(service->seq, service->primary_deployment_seq, task, 1, worker);
     report(worker, task, STATE__TASK_STATE__TASK_RUNNING, w.now_ms, 0, "");
+}
+
+static inline void add_service(const char *name, const char *volumes, const char *mounts,
+                               unsigned task, unsigned worker)
+{
+    add_tagged_service(name, volumes, mounts, "", task, worker);
 }
 
 static inline void job_world_open(void)

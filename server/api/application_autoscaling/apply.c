@@ -11,6 +11,7 @@
 #include "server/api/application_autoscaling/tables.h"
 #include "server/api/application_autoscaling/targets.h"
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/service/writers.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
 
@@ -213,6 +214,8 @@ static int register_target(struct apply *a, const Scaling__RegisterScalableTarge
     }
     if (r == 0)
         r = set_bounds(a, scaling, is_new, request);
+    if (r == 0)
+        r = writers_check_scaling(a, service->service, scaling->max_capacity);
     if (r == 0)
         r = tags_change(a, "TooManyTagsException", scaling, request);
     if (r != 0)

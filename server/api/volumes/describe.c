@@ -97,10 +97,13 @@ static Operator__VolumeUser *add_user(const struct volume_user *user, Operator__
 static int add_if_held(struct txn *txn, const struct volume_user *user, Operator__VolumeCopy *out)
 {
     scope(service_record_free) State__Service *service = NULL;
+    scope(settings_record_free) State__Settings *settings = NULL;
     scope(text_free) char *database = NULL;
     int r = user->service_seq ? table_service(txn, user->service_seq, &service) : TABLE_ABSENT;
 
-    if (r != 0 || policy_of_service(service) != VOLUMES_HOLD ||
+    if (r == 0)
+        r = table_settings(txn, &settings);
+    if (r != 0 || policy_of_service(settings, service) != VOLUMES_HOLD ||
         (!user->is_written && service_tags_of(service->spec).volumes != VOLUMES_HOLD))
         return r < 0 ? err_up(r) : 0;
     for (size_t i = 0; i < out->n_held_services; i++)

@@ -4,7 +4,10 @@
 
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
+#include "server/api/state/tables.h"
 #include "server/api/volumes/tables.h"
+#include "server/migrations/state/levels.h"
+#include "server/model/task/provider.h"
 #include "server/model/task/volume.h"
 
 static void add_names(const Ecs__RegisterTaskDefinitionRequest *spec, enum volume_use use,
@@ -33,7 +36,14 @@ void mounted_of(const State__TaskDefinition *definition, struct mounted *out)
     add_names(definition->spec, VOLUME_READ, out);
 }
 
-enum service_volumes policy_of_service(const State__Service *service)
+/* Nothing can hold a service on Fargate (ecs/service/tag_rules.c). */
+static bool is_guarded(const State__Settings *settings, const State__Service *service)
+{
+    return !settings_are_before(settings, LEVEL_ONE_WRITER) && !service_is_fargate(service->spec);
+}
+
+enum service_volumes policy_of_service(const State__Settings *settings,
+                                       const State__Service *service)
 {
     const Ecs__CreateServiceRequest *spec = service->spec;
     const struct service_tags tags = service_tags_of(spec);
@@ -45,35 +55,64 @@ enum service_volumes policy_of_service(const State__Service *service)
         return VOLUMES_ANY;
     if (tags.volumes != VOLUMES_DEFAULT)
         return tags.volumes;
-    return tags.members || is_single ? VOLUMES_HOLD : VOLUMES_PREFER;
+    return is_guarded(settings, service) || tags.members || is_single ? VOLUMES_HOLD
+                                                                      : VOLUMES_PREFER;
 }
 
-enum service_volumes policy_of_tasks(const State__Service *service, const struct mounted *mounted)
+enum service_volumes policy_of_tasks(const State__Settings *settings, const State__Service *service,
+                                     const struct mounted *mounted)
 {
     struct service_tags tags;
 
     if (mounted->count == 0)
         return VOLUMES_ANY;
     if (mounted->written_count > 0)
-        return policy_of_service(service);
+        return policy_of_service(settings, service);
     tags = service_tags_of(service->spec);
-    if (tags.members || policy_of_service(service) == VOLUMES_ANY)
+    if (tags.members || policy_of_service(settings, service) == VOLUMES_ANY)
         return VOLUMES_ANY;
     return tags.volumes == VOLUMES_HOLD ? VOLUMES_HOLD : VOLUMES_PREFER;
+}
+
+enum service_volumes policy_of_standalone(const State__Settings *settings, struct service_tags tags)
+{
+    if (settings_are_before(settings, LEVEL_ONE_WRITER))
+        return VOLUMES_PREFER;
+    return tags.volumes == VOLUMES_DEFAULT ? VOLUMES_HOLD : tags.volumes;
+}
+
+/* A member's volumes are its own. */
+bool policy_is_sole_writer(const State__Settings *settings, const State__Service *service)
+{
+    const struct service_tags tags = service_tags_of(service->spec);
+
+    return is_guarded(settings, service) && !tags.shares && !tags.members &&
+           policy_of_service(settings, service) == VOLUMES_HOLD;
+}
+
+bool policy_is_sole_standalone(const State__Settings *settings, struct service_tags tags)
+{
+    return !tags.shares && policy_of_standalone(settings, tags) == VOLUMES_HOLD;
+}
+
+uint32_t policy_failover_ms(const State__Service *service)
+{
+    return service_tags_of(service->spec).failover_ms;
 }
 
 /* ---- workers that hold a service */
 
 struct held_search {
     struct txn *txn;
+    const State__Settings *settings;
     const State__Worker *worker;
     bool has_copy, found;
 };
 
-static bool is_held(const State__Service *service)
+static bool is_held(const struct held_search *search, const State__Service *service)
 {
     return service && service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE &&
-           policy_of_service(service) == VOLUMES_HOLD;
+           policy_of_service(search->settings, service) == VOLUMES_HOLD;
 }
 
 /* *out stays NULL unless the worker has a usable copy. */
@@ -100,7 +139,7 @@ static int check_last_user(void *context, struct txn *txn, uint64_t volume_seq)
     if (r < 0)
         return err_up(r);
     search->has_copy |= copy != NULL;
-    search->found = is_held(service);
+    search->found = is_held(search, service);
     return search->found ? WALK_STOP : WALK_CONTINUE;
 }
 
@@ -111,11 +150,11 @@ static int check_sharer(void *context, const State__Service *service)
     struct mounted mounted;
     int r;
 
-    if (!is_held(service) || service_tags_of(service->spec).members)
+    if (!is_held(search, service) || service_tags_of(service->spec).members)
         return WALK_CONTINUE;
     r = table_service_definition(search->txn, service, &definition);
     mounted_of(definition, &mounted);
-    if (policy_of_tasks(service, &mounted) != VOLUMES_HOLD)
+    if (policy_of_tasks(search->settings, service, &mounted) != VOLUMES_HOLD)
         mounted.count = 0;
     for (size_t i = 0; i < mounted.count && r >= 0 && !search->found; i++) {
         scope(volume_record_free) Volume__Volume *volume = NULL;
@@ -133,11 +172,14 @@ static int check_sharer(void *context, const State__Service *service)
 
 int policy_holds_on_worker(struct txn *txn, const State__Worker *worker, bool *out)
 {
-    struct held_search search = {.txn = txn, .worker = worker};
-    int r = table_volumes_of_worker(txn, worker->seq, check_last_user, &search);
+    scope(settings_record_free) State__Settings *settings = NULL;
+    int r = table_settings(txn, &settings);
+    struct held_search search = {.txn = txn, .settings = settings, .worker = worker};
 
+    if (r == 0)
+        r = table_volumes_of_worker(txn, worker->seq, check_last_user, &search);
     if (r == 0 && search.has_copy && !search.found)
         r = table_services(txn, worker->cluster_seq, 0, check_sharer, &search);
     *out = search.found;
-    return err_up(r);
+    return r < 0 ? err_up(r) : 0;
 }

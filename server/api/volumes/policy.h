@@ -19,10 +19,25 @@ struct mounted {
 void mounted_of(const State__TaskDefinition *definition, struct mounted *out);
 
 /* Return the policy of a service whose tasks write to a shared volume. Never VOLUMES_DEFAULT. */
-enum service_volumes policy_of_service(const State__Service *service);
+enum service_volumes policy_of_service(const State__Settings *settings,
+                                       const State__Service *service);
 
-/* Return the policy for those of its tasks that mount these volumes. */
-enum service_volumes policy_of_tasks(const State__Service *service, const struct mounted *mounted);
+/* Return the policy for those of its tasks that mount these volumes. If there are none,
+ * `settings` may be NULL. */
+enum service_volumes policy_of_tasks(const State__Settings *settings, const State__Service *service,
+                                     const struct mounted *mounted);
+
+/* Return the policy of a standalone task with these tags. Never VOLUMES_DEFAULT. */
+enum service_volumes policy_of_standalone(const State__Settings *settings,
+                                          struct service_tags tags);
+
+/* Return whether a task of the service, or a standalone one, is a *sole writer* of the shared
+ * volumes that it writes: it has not asked to share them. A volume has at most one. */
+bool policy_is_sole_writer(const State__Settings *settings, const State__Service *service);
+bool policy_is_sole_standalone(const State__Settings *settings, struct service_tags tags);
+
+/* Return the service's cais:failover-after, which is also its new tasks' lease; or 0. */
+uint32_t policy_failover_ms(const State__Service *service);
 
 /* Get whether the worker has a copy that holds a service. That service may have no task now,
  * and would wait for this worker when it gets one. */

@@ -9,6 +9,7 @@
 #include "proto/codec/json_name.h"
 #include "proto/codec/message.h"
 #include "proto/codec/problem.h"
+#include "server/api/ecs/service/tag_rules.h"
 #include "server/api/operation.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
@@ -131,10 +132,24 @@ static size_t members_below(const struct core *core, uint32_t level,
 
 /* ---- requests that are too new for the level */
 
+/* Like level_needed(), which knows only fields, but also for the tags that are settings. */
+static uint32_t level_of(const struct core *core, const ProtobufCMessage *message,
+                         const char **out_field)
+{
+    uint32_t level = level_needed(&core->config.levels, message, out_field);
+
+    if (tag_rules_level(message) <= level)
+        return level;
+    *out_field = "tags";
+    return tag_rules_level(message);
+}
+
 bool core_level_allows(const struct core *core, const ProtobufCMessage *message)
 {
+    const char *field;
+
     return core->level.now >= core->config.levels.highest ||
-           level_needed(&core->config.levels, message, NULL) <= core->level.now;
+           level_of(core, message, &field) <= core->level.now;
 }
 
 Command__Command *core_level_trimmed(const struct core *core, const Command__Command *command)
@@ -169,7 +184,7 @@ Command__Problem *core_level_problem(const struct core *core, const struct call 
     struct member below[LIMIT_MANAGERS];
     Command__Problem *problem;
     const char *field;
-    uint32_t level = level_needed(&core->config.levels, call->request, &field);
+    uint32_t level = level_of(core, call->request, &field);
     size_t count = members_below(core, level, below);
     char *names = count > 0 ? manage_names(below, count) : NULL;
     char *what = name_of(call, field);

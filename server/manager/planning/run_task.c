@@ -82,6 +82,22 @@ static int run_capacity(struct txn *txn, const Ecs__RunTaskRequest *request,
                                 is_fargate, out));
 }
 
+/* The request's tag takes precedence over one that it copies from the definition. */
+static int read_policy(struct txn *txn, const Ecs__RunTaskRequest *request,
+                       const State__TaskDefinition *definition, enum service_volumes *out)
+{
+    scope(settings_record_free) State__Settings *settings = NULL;
+    struct service_tags tags = service_tags_of_task(request->n_tags, request->tags);
+    int r = table_settings(txn, &settings);
+
+    if (tags.volumes == VOLUMES_DEFAULT && request->has_propagate_tags &&
+        request->propagate_tags == ECS__PROPAGATE_TAGS__VALUE__TASK_DEFINITION)
+        tags = service_tags_of_task(definition->spec->n_tags, definition->spec->tags);
+    if (r == 0)
+        *out = policy_of_standalone(settings, tags);
+    return r < 0 ? err_up(r) : 0;
+}
+
 /* Check whether a RunTask with this client token was already answered. If so, apply repeats the
  * response, regardless of the current capacity. */
 static int is_answered(struct planning *planning, const Ecs__RunTaskRequest *request,
@@ -118,6 +134,7 @@ static int place_run_task(struct planning *planning, const Ecs__RunTaskRequest *
     struct capacity capacity;
     struct task_needs needs;
     struct mounted mounted;
+    enum service_volumes policy = VOLUMES_ANY;
     bool answered = false;
     int r = run_capacity(planning->turn->txn, request, cluster, &capacity);
 
@@ -125,6 +142,8 @@ static int place_run_task(struct planning *planning, const Ecs__RunTaskRequest *
         r = vpc_choice_read(planning->turn->txn, vpc_names_of(request->network_configuration),
                             &network);
     mounted_of(definition, &mounted);
+    if (r == 0 && mounted.count > 0)
+        r = read_policy(planning->turn->txn, request, definition, &policy);
     task_needs_init(&needs, definition, &requested);
     if (r == 0)
         place(planning->turn->view,
@@ -139,6 +158,7 @@ static int place_run_task(struct planning *planning, const Ecs__RunTaskRequest *
                   .resource_count = needs.resource_count,
                   .rules = needs.rules,
                   .volumes = {cluster->seq, mounted.names, mounted.count, mounted.written_count},
+                  .policy = policy,
                   .shares = capacity.shares,
                   .share_count = capacity.count,
                   .group = group,

@@ -34,6 +34,7 @@ struct deployments {
     struct view_deployment *items;
     struct deployment_feed *feeds;
     size_t count;
+    bool is_sole_writer;
 };
 
 static int init_needs(const struct deployments *all, const State__Deployment *deployment,
@@ -197,16 +198,24 @@ static uint64_t grace_ms(const State__Service *service)
 }
 
 /* Call when the arrays no longer move.  */
-static void add_volumes(struct deployments *all)
+static int add_volumes(struct deployments *all)
 {
+    scope(settings_record_free) State__Settings *settings = NULL;
+
     for (size_t i = 0; i < all->count; i++) {
         struct mounted *mounted = &all->feeds[i].mounted;
+        int r;
 
         mounted_of(all->feeds[i].definition, mounted);
+        r = mounted->count > 0 && !settings ? table_settings(all->txn, &settings) : 0;
+        if (r != 0)
+            return r > 0 ? err_new(-EUCLEAN) : err_up(r);
         all->items[i].volumes = (struct view_volumes){all->service->cluster_seq, mounted->names,
                                                       mounted->count, mounted->written_count};
-        all->items[i].policy = policy_of_tasks(all->service, mounted);
+        all->items[i].policy = policy_of_tasks(settings, all->service, mounted);
     }
+    all->is_sole_writer = settings && policy_is_sole_writer(settings, all->service);
+    return 0;
 }
 
 /* Put the service together with its members' slots and its waits. */
@@ -246,7 +255,7 @@ static int put_service(struct view *view, struct txn *txn, const State__Service 
     int r = table_deployments(txn, service->seq, add_deployment, &all);
 
     if (r == 0)
-        add_volumes(&all);
+        r = add_volumes(&all);
     if (r == 0)
         r = service_capacity(txn, service->spec, &capacity);
     if (r == 0) {
@@ -262,6 +271,7 @@ static int put_service(struct view *view, struct txn *txn, const State__Service 
             .minimum_healthy_percent = service->minimum_healthy_percent,
             .maximum_percent = service->maximum_percent,
             .steady = service->steady,
+            .is_sole_writer = all.is_sole_writer,
             .has_returned = service->has_returned,
             .grace_ms = grace_ms(service),
             .shares = capacity.shares,

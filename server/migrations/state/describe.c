@@ -11,7 +11,9 @@
 #include "server/migrations/state/lacking_rights.h"
 #include "server/migrations/state/unchecked_services.h"
 #include "server/migrations/state/unverified_mail.h"
+#include "server/migrations/state/volume_writers.h"
 #include "server/model/task/database_tags.h"
+#include "server/model/task/service_tags.h"
 #include "server/services/rds/api/tables.h"
 
 static int find_exposed_balancers(struct upgrade_search *search)
@@ -125,6 +127,19 @@ const struct upgrade_change upgrade_changes[] = {
      "execution role allows that",
      "If that use is intended, give it an execution role with rds:ModifyDBInstance. Otherwise "
      "delete it, and change the master password (docs/reference/rds.md)."},
+    {LEVEL_ONE_WRITER, find_new_sole_writers,
+     "its task waits for the worker that has its volumes, and stops before its successor starts",
+     "If it may start empty, give it the tag " VOLUMES_TAG "=prefer now."},
+    {LEVEL_ONE_WRITER, find_preferring_writers,
+     "it has the tag " VOLUMES_TAG "=prefer, and may still start on an empty volume",
+     "If Terraform manages it, add that tag to its configuration now (docs/reference/volumes.md)."},
+    {LEVEL_ONE_WRITER, find_sharing_writers,
+     "it has the tag " VOLUMES_TAG "=share, so that several tasks can still write to its volumes",
+     "If Terraform manages it, set that tag in its configuration after the upgrade "
+     "(docs/reference/volumes.md)."},
+    {LEVEL_ONE_WRITER, find_fargate_writers,
+     "it cannot be deployed or scaled out, because on Fargate it may start on an empty volume",
+     "If that is intended, give it the tag " VOLUMES_TAG "=any."},
     {LEVEL_VERIFIED_TLS, find_unverified_mail,
      "it gets the setting smtp-insecure=on, so that email continues without verifying the server",
      "To verify the server instead, set smtp-authority now, or unset smtp-insecure after the "

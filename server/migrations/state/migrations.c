@@ -9,6 +9,7 @@
 #include "server/migrations/state/default_group.h"
 #include "server/migrations/state/steps.h"
 #include "server/migrations/state/unverified_mail.h"
+#include "server/migrations/state/volume_writers.h"
 
 enum { RECORDS_PER_COMMAND = 100 };
 
@@ -43,6 +44,7 @@ static const struct step {
     {LEVEL_CLOSED_TO_OUTSIDERS, .run = keep_dns_for_balancers},
     {LEVEL_CLOSED_TO_OUTSIDERS, .run = keep_http_for_receivers},
     {LEVEL_CLOSED_TO_OUTSIDERS, .table = &ecs_service_table, .convert = keep_http_for_service},
+    {LEVEL_ONE_WRITER, .run = keep_volumes_writers},
 };
 
 enum { STEP_COUNT = sizeof steps / sizeof *steps };

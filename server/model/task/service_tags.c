@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "server/base/number.h"
+#include "server/base/text.h"
 
 #define PREFIX "cais:"
 
@@ -65,10 +66,12 @@ static const char *read_volumes(const char *value, struct service_tags *out)
         [VOLUMES_PREFER] = "prefer",
         [VOLUMES_ANY] = "any",
     };
-    int found = find_name(names, sizeof names / sizeof *names, value);
+    int found;
 
+    out->shares = strcmp(value, "share") == 0;
+    found = out->shares ? VOLUMES_HOLD : find_name(names, sizeof names / sizeof *names, value);
     if (found < 0)
-        return "The tag cais:volumes must be hold, prefer or any.";
+        return "The tag cais:volumes must be hold, share, prefer or any.";
     out->volumes = (enum service_volumes)found;
     return NULL;
 }
@@ -83,6 +86,16 @@ static const char *read_lease(const char *value, struct service_tags *out)
     return NULL;
 }
 
+static const char *read_failover(const char *value, struct service_tags *out)
+{
+    uint32_t seconds;
+
+    if (!number_parse_u32(value, SERVICE_FAILOVER_MIN_SECONDS, SERVICE_LEASE_MAX_SECONDS, &seconds))
+        return "The tag " FAILOVER_TAG " must be a number of seconds from 5 to 3600.";
+    out->failover_ms = seconds * 1000;
+    return NULL;
+}
+
 static const char *read_one(const char *name, const char *value, struct service_tags *out)
 {
     if (strcmp(name, "lost-after") == 0)
@@ -93,6 +106,8 @@ static const char *read_one(const char *name, const char *value, struct service_
         return read_volumes(value, out);
     if (strcmp(name, "lease") == 0)
         return read_lease(value, out);
+    if (strcmp(name, "failover-after") == 0)
+        return read_failover(value, out);
     if (strcmp(name, "rebalance") == 0)
         return read_switch(value, &out->rebalance) ? NULL
                                                    : "The tag cais:rebalance must be on or off.";
@@ -105,13 +120,29 @@ static const char *read_one(const char *name, const char *value, struct service_
         return read_switch(value, &out->virtual_address)
                    ? NULL
                    : "The tag cais:virtual-address must be on or off.";
-    return "A tag that begins with cais: must be cais:exclusive, cais:lease, cais:lost-after, "
-           "cais:members, cais:rebalance, cais:stop-first, cais:virtual-address or cais:volumes.";
+    return "A tag that begins with cais: must be cais:exclusive, cais:failover-after, cais:lease, "
+           "cais:lost-after, cais:members, cais:rebalance, cais:stop-first, cais:virtual-address "
+           "or cais:volumes.";
+}
+
+static const char *imply_lease(bool names_exclusive, struct service_tags *out)
+{
+    if ((names_exclusive && !out->exclusive) || out->lost_after_ms ||
+        (out->lease_ms && out->lease_ms != out->failover_ms))
+        return "The tag " FAILOVER_TAG " gives tasks a lease of that length, so it cannot be "
+               "combined with cais:exclusive=off, cais:lost-after or a different cais:lease.";
+    if (out->volumes == VOLUMES_PREFER || out->volumes == VOLUMES_ANY)
+        return "The tag " FAILOVER_TAG " needs a service that its volumes hold, so " VOLUMES_TAG
+               " must be hold or share.";
+    out->exclusive = true;
+    out->lease_ms = out->failover_ms;
+    return NULL;
 }
 
 const char *service_tags_read(size_t count, Ecs__Tag *const *tags, struct service_tags *out)
 {
     const char *problem = NULL;
+    bool names_exclusive = false;
 
     *out = (struct service_tags){0};
     for (size_t i = 0; i < count && !problem; i++) {
@@ -119,8 +150,9 @@ const char *service_tags_read(size_t count, Ecs__Tag *const *tags, struct servic
 
         if (strncmp(key, PREFIX, strlen(PREFIX)) == 0)
             problem = read_one(key + strlen(PREFIX), tags[i]->value ? tags[i]->value : "", out);
+        names_exclusive |= strcmp(key, PREFIX "exclusive") == 0;
     }
-    return problem;
+    return problem || !out->failover_ms ? problem : imply_lease(names_exclusive, out);
 }
 
 struct service_tags service_tags_of(const Ecs__CreateServiceRequest *spec)
@@ -130,4 +162,14 @@ struct service_tags service_tags_of(const Ecs__CreateServiceRequest *spec)
     if (spec)
         (void)service_tags_read(spec->n_tags, spec->tags, &tags);
     return tags;
+}
+
+struct service_tags service_tags_of_task(size_t count, Ecs__Tag *const *tags)
+{
+    struct service_tags found = {0};
+
+    for (size_t i = 0; i < count; i++)
+        if (text_equals(tags[i]->key, VOLUMES_TAG) && tags[i]->value)
+            (void)read_volumes(tags[i]->value, &found);
+    return found;
 }

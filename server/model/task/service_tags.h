@@ -12,8 +12,11 @@
  * balance (scheduler/service/worker_balance.h).
  *
  * cais:volumes: `hold`, `prefer` or `any`. Whether a task must, should or need not run on the
- * worker that has its shared volumes. The default depends on the service
- * (docs/reference/volumes.md).
+ * worker that has its shared volumes. `share` is `hold` for tasks that may write beside others.
+ * Standalone tasks can have this tag too (docs/reference/volumes.md).
+ *
+ * cais:failover-after: SECONDS. After how long a service continues from its volumes' standby
+ * copies. It implies cais:exclusive=on, and a cais:lease of that length.
  *
  * cais:members: `on` or `off`, the default. Whether each task has a lasting number, host name and
  * volumes of its own.
@@ -32,6 +35,9 @@
 
 #include "proto/ecs.pb-c.h"
 
+#define VOLUMES_TAG  "cais:volumes"
+#define FAILOVER_TAG "cais:failover-after"
+
 #define SERVICE_TAG_NEVER       UINT64_MAX
 #define SERVICE_TAG_MAX_SECONDS 2592000u /* 30 days: the maximum for cais:lost-after. */
 
@@ -39,6 +45,7 @@ enum {
     SERVICE_LEASE_MIN_SECONDS = 2,
     SERVICE_LEASE_DEFAULT_SECONDS = 10,
     SERVICE_LEASE_MAX_SECONDS = 3600,
+    SERVICE_FAILOVER_MIN_SECONDS = 5,
 };
 
 enum service_volumes { VOLUMES_DEFAULT, VOLUMES_HOLD, VOLUMES_PREFER, VOLUMES_ANY };
@@ -56,10 +63,12 @@ struct service_tags {
     enum service_stop_first stop_first;
     bool rebalance;
     enum service_volumes volumes;
+    bool shares; /* With VOLUMES_HOLD. */
     bool members;
     bool exclusive;
     bool virtual_address;
-    uint32_t lease_ms; /* 0: the default. */
+    uint32_t lease_ms;    /* 0: the default. */
+    uint32_t failover_ms; /* 0: never. */
 };
 
 /* Parse the tags. Returns NULL, or a static error message for the user. */
@@ -67,3 +76,6 @@ const char *service_tags_read(size_t count, Ecs__Tag *const *tags, struct servic
 
 /* Return the tags of a stored service, which were valid when they were set. `spec` may be NULL. */
 struct service_tags service_tags_of(const Ecs__CreateServiceRequest *spec);
+
+/* Return those that apply to a standalone task. An invalid value counts as none. */
+struct service_tags service_tags_of_task(size_t count, Ecs__Tag *const *tags);

@@ -23,3 +23,10 @@ bool volume_name_is_valid(const char *name)
         return false;
     return !name[len] || (name[len] == '.' && is_member_name(name + len + 1));
 }
+
+bool volume_name_is_anonymous(const char *name)
+{
+    const char *mark = strstr(name, VOLUME_ANONYMOUS_MARK);
+
+    return mark && strlen(strrchr(mark, '-') + 1) == VOLUME_ANONYMOUS_DIGITS;
+}

@@ -2,6 +2,7 @@
 #include "proto/limits/ecs.h"
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/tagged.h"
+#include "server/api/ecs/service/exclusive.h"
 #include "server/api/ecs/service/tag_rules.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task/task_tags.h"
@@ -77,6 +78,7 @@ static int store(struct apply *a, const struct tagged *tagged)
     };
     struct service_tags tags;
     const char *problem = NULL;
+    bool needs_lease = false;
     int r = 0;
 
     if (tags_counted(*tagged->tag_count, *tagged->tags) > LIMIT_TAGS)
@@ -86,12 +88,13 @@ static int store(struct apply *a, const struct tagged *tagged)
     if (problem)
         return invalid(a, problem);
     if (tagged->kind == ARN_SERVICE)
-        r = tag_rules_check_change(a, (const State__Service *)tagged->record);
+        r = tag_rules_check_change(a, (const State__Service *)tagged->record, &needs_lease);
     if (r != 0)
         return out_up(r);
     if (tagged->seq != 0)
         apply_changed(a, kinds[tagged->kind], tagged->seq);
-    return err_up(put_record(a->txn, tagged));
+    r = put_record(a->txn, tagged);
+    return err_up(r == 0 && needs_lease ? exclusive_redeploy(a, tagged->seq) : r);
 }
 
 static int change_tags(struct apply *a, const void *request)

@@ -16,6 +16,7 @@
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
 #include "server/api/ecs/service/tag_rules.h"
+#include "server/api/ecs/service/writers.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/hooks.h"
 #include "server/api/state/quota.h"
@@ -266,6 +267,18 @@ static int check_can_run_after_update(struct apply *a, const Ecs__CreateServiceR
     return out_up(r != 0 ? r : tag_rules_check_capacity(a, &after, definition));
 }
 
+static int check_new_writer(struct apply *a, uint64_t cluster_seq, Ecs__CreateServiceRequest *spec,
+                            const State__TaskDefinition *definition)
+{
+    State__Service service = STATE__SERVICE__INIT;
+
+    service.cluster_seq = cluster_seq;
+    service.name = spec->service_name;
+    service.desired_count = spec->has_desired_count ? (uint32_t)spec->desired_count : 0;
+    service.spec = spec;
+    return out_up(writers_check_service(a, &service, definition));
+}
+
 int apply_create_service(struct apply *a, const void *message)
 {
     const Command__CreateService *body = message;
@@ -298,6 +311,8 @@ int apply_create_service(struct apply *a, const void *message)
         r = connect_check(a, 0, body->request, definition);
     if (r == 0 && definition)
         r = check_can_run(a, body->request, definition);
+    if (r == 0 && definition)
+        r = check_new_writer(a, cluster->seq, body->request, definition);
     if (r == 0)
         r = load_balancers_check_strategy(
             a,
@@ -469,6 +484,32 @@ static int check_rollouts(struct apply *a, const State__Service *service,
     return out_up(r);
 }
 
+/* An update that cannot add a writer is not checked, so a service can always be scaled in. */
+static int check_writers(struct apply *a, const State__Service *service,
+                         const Ecs__UpdateServiceRequest *request,
+                         const State__TaskDefinition *rollout)
+{
+    const Ecs__DeploymentConfiguration *configuration = request->deployment_configuration;
+    const bool has_strategy = configuration && configuration->has_strategy;
+    Ecs__CreateServiceRequest spec = ECS__CREATE_SERVICE_REQUEST__INIT;
+    State__Service after = *service;
+
+    if (request->has_desired_count)
+        after.desired_count = (uint32_t)request->desired_count;
+    if (!rollout && !has_strategy && after.desired_count <= service->desired_count)
+        return 0;
+    if (service->spec)
+        spec = *service->spec;
+    if (has_strategy)
+        spec.deployment_configuration = request->deployment_configuration;
+    if (request->n_capacity_provider_strategy > 0) {
+        spec.n_capacity_provider_strategy = requested_strategy(request).count;
+        spec.capacity_provider_strategy = request->capacity_provider_strategy;
+    }
+    after.spec = &spec;
+    return out_up(writers_check_service(a, &after, rollout));
+}
+
 static int update(struct apply *a, struct loaded *service, const Command__UpdateService *body,
                   const State__TaskDefinition *rollout)
 {
@@ -544,6 +585,8 @@ int apply_update_service(struct apply *a, const void *message)
     if (r == 0)
         r = check_rollouts(a, service->service, body->request, rollout);
     if (r == 0)
+        r = check_writers(a, service->service, body->request, rollout);
+    if (r == 0)
         r = update(a, service, body, rollout);
     return out_up(r);
 }
@@ -564,6 +607,8 @@ int service_deploy(struct apply *a, struct loaded *service, const char *deployme
         r = strategy_check(a, cluster, requested_strategy(request));
     if (r == 0)
         r = check_can_run_after_update(a, service->service->spec, request, definition);
+    if (r == 0)
+        r = check_writers(a, service->service, request, definition);
     if (r != 0)
         return out_up(r);
     r = rollout_leave(a, service);

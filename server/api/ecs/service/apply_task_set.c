@@ -17,6 +17,7 @@
 #include "server/api/ecs/service/ebs.h"
 #include "server/api/ecs/service/load_balancers.h"
 #include "server/api/ecs/service/service.h"
+#include "server/api/ecs/service/writers.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/state/tables_write.h"
@@ -228,6 +229,8 @@ int apply_create_task_set(struct apply *a, const void *message)
         r = load_balancers_check(
             a, (struct load_balancers){request->n_load_balancers, request->load_balancers},
             definition);
+    if (r == 0)
+        r = writers_check_service(a, service->service, definition);
     if (r == 0)
         r = add_set(a, service, body, definition);
     return out_up(r);

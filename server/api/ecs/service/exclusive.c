@@ -1,7 +1,12 @@
 #include "server/api/ecs/service/exclusive.h"
 
+#include <errno.h>
+#include <inttypes.h>
+
+#include "server/api/ecs/deployment/apply.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/tag_rules.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 #include "server/api/volumes/policy.h"
 #include "server/api/volumes/tables.h"
@@ -20,11 +25,12 @@ uint32_t exclusive_lease_ms(const Ecs__CreateServiceRequest *spec)
 }
 
 /* A tag that the user has set, even to off, stays. */
-static bool may_become_exclusive(const State__Service *service)
+static bool may_become_exclusive(const State__Settings *settings, const State__Service *service)
 {
     const Ecs__CreateServiceRequest *spec = service->spec;
 
-    if (!spec || service->desired_count > 1 || service->maximum_percent > 100)
+    if (!spec || service->desired_count > 1 || service_tags_of(spec).exclusive ||
+        (service->maximum_percent > 100 && !policy_is_sole_writer(settings, service)))
         return false;
     for (size_t i = 0; i < spec->n_tags; i++)
         if (text_equals(spec->tags[i]->key, EXCLUSIVE_TAG))
@@ -51,20 +57,56 @@ static int turn_on(struct apply *a, struct loaded *service, const char *volume)
 int exclusive_if_pooled(struct apply *a, struct loaded *service,
                         const State__TaskDefinition *definition)
 {
+    const State__Settings *settings;
     struct mounted mounted;
+    int r = apply_settings(a, &settings);
 
-    if (!may_become_exclusive(service->service))
-        return 0;
+    if (r < 0 || !may_become_exclusive(settings, service->service))
+        return err_up(r);
     mounted_of(definition, &mounted);
     for (size_t i = 0; i < mounted.written_count; i++) {
         bool is_pooled;
-        int r = table_volume_is_pooled(a->txn, service->service->cluster_seq, mounted.names[i],
-                                       &is_pooled);
 
+        r = table_volume_is_pooled(a->txn, service->service->cluster_seq, mounted.names[i],
+                                   &is_pooled);
         if (r < 0 || is_pooled)
             return err_up(r < 0 ? r : turn_on(a, service, mounted.names[i]));
     }
     return 0;
+}
+
+/* The command has no random id, so derive one with the same 19 digits. The caller frees it. */
+static char *derive_deployment_id(const struct apply *a)
+{
+    return mem_format("ecs-svc/1%013" PRIu64 "%05" PRIu64, a->now_ms, a->index % 100000);
+}
+
+int exclusive_redeploy(struct apply *a, uint64_t service_seq)
+{
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    scope(text_free) char *id = derive_deployment_id(a);
+    struct loaded *service;
+    uint64_t live;
+    int r = service_live_tasks(a, service_seq, &live);
+
+    if (r < 0 || live == 0)
+        return err_up(r);
+    r = load_service(a, service_seq, &service);
+    if (r == 0 && service->service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE)
+        return 0;
+    if (r == 0)
+        r = table_service_definition(a->txn, service->service, &definition);
+    if (r != 0 || !definition)
+        return r < 0 ? err_up(r) : err_new(-EUCLEAN);
+    service->service->steady = false;
+    r = service_add_event(a, service, "",
+                          apply_text(a,
+                                     "(service %.64s) replaces its tasks, to give them the lease "
+                                     "that " FAILOVER_TAG " needs.",
+                                     service->service->name));
+    if (r == 0)
+        r = rollout_leave(a, service);
+    return err_up(r < 0 ? r : rollout_begin(a, service, id, definition));
 }
 
 int exclusive_vacancies(struct apply *a, const State__Service *service, size_t *out)

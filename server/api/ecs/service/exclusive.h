@@ -14,5 +14,8 @@ uint32_t exclusive_lease_ms(const Ecs__CreateServiceRequest *spec);
 int exclusive_if_pooled(struct apply *a, struct loaded *service,
                         const State__TaskDefinition *definition);
 
+/* Start a deployment if the service has tasks, so that they get its new lease. */
+int exclusive_redeploy(struct apply *a, uint64_t service_seq);
+
 /* Get how many tasks may be placed for a service now: SIZE_MAX, unless it is exclusive. */
 int exclusive_vacancies(struct apply *a, const State__Service *service, size_t *out);

@@ -4,8 +4,11 @@
 #include <string.h>
 
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/service/exclusive.h"
+#include "server/api/ecs/service/writers.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/volumes/policy.h"
+#include "server/base/text.h"
 #include "server/model/network/virtual_address.h"
 #include "server/model/task/provider.h"
 #include "server/model/task/service_tags.h"
@@ -13,17 +16,11 @@
 
 enum { MEMBERS_NAME_CHARS = 58 }; /* NAME-4999 must be one DNS label. */
 
-static bool shifts_traffic(const Ecs__DeploymentConfiguration *configuration)
-{
-    return configuration && configuration->has_strategy &&
-           configuration->strategy != ECS__DEPLOYMENT_STRATEGY__VALUE__ROLLING;
-}
-
 static const char *find_deployment_conflict(const Ecs__CreateServiceRequest *spec)
 {
     if (service_is_external(spec) || service_is_code_deploy(spec))
         return "needs the ECS deployment controller";
-    if (shifts_traffic(spec->deployment_configuration))
+    if (writers_overlap(spec))
         return "needs the ROLLING deployment strategy, because the others run two revisions at "
                "once";
     return NULL;
@@ -51,7 +48,9 @@ bool tag_rules_admit_exclusive(const Ecs__CreateServiceRequest *spec)
 int tag_rules_check(struct apply *a, const Ecs__CreateServiceRequest *spec)
 {
     const struct service_tags tags = service_tags_of(spec);
-    const char *tag = tags.exclusive ? "exclusive" : "members";
+    const char *tag = tags.failover_ms ? "failover-after"
+                      : tags.exclusive ? "exclusive"
+                                       : "members";
     const char *conflict = tags.exclusive || tags.members ? find_conflict(spec, &tags) : NULL;
 
     if (tags.lease_ms && !tags.exclusive) {
@@ -108,6 +107,8 @@ int tag_rules_check_capacity(struct apply *a, const Ecs__CreateServiceRequest *s
     mounted_of(definition, &mounted);
     if (tags.volumes == VOLUMES_HOLD || tags.volumes == VOLUMES_PREFER)
         conflict = "cais:volumes must be any";
+    else if (tags.failover_ms)
+        conflict = FAILOVER_TAG " has no effect";
     else if (tags.members && mounted.written_count > 0)
         conflict = "cais:members cannot give members their own volumes";
     if (!conflict)
@@ -118,6 +119,26 @@ int tag_rules_check_capacity(struct apply *a, const Ecs__CreateServiceRequest *s
                         conflict);
 }
 
+static uint32_t level_of(size_t count, Ecs__Tag *const *tags)
+{
+    for (size_t i = 0; i < count; i++)
+        if (text_equals(tags[i]->key, FAILOVER_TAG))
+            return LEVEL_ONE_WRITER;
+    return service_tags_of_task(count, tags).shares ? LEVEL_ONE_WRITER : 0;
+}
+
+uint32_t tag_rules_level(const ProtobufCMessage *request)
+{
+    const Ecs__CreateServiceRequest *creation = (const void *)request;
+    const Ecs__TagResourceRequest *tagging = (const void *)request;
+
+    if (request->descriptor == &ecs__create_service_request__descriptor)
+        return level_of(creation->n_tags, creation->tags);
+    if (request->descriptor == &ecs__tag_resource_request__descriptor)
+        return level_of(tagging->n_tags, tagging->tags);
+    return 0;
+}
+
 static int check_stored(struct apply *a, const State__Service *service)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
@@ -125,11 +146,22 @@ static int check_stored(struct apply *a, const State__Service *service)
 
     if (r != 0)
         return out_up(r);
+    if (tag_rules_level(&service->spec->base) && apply_is_before(a, LEVEL_ONE_WRITER))
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                            "The tag requires cluster level %d.", LEVEL_ONE_WRITER);
     r = table_service_definition(a->txn, service, &definition);
     return r < 0 ? err_up(r) : out_up(tag_rules_check_capacity(a, service->spec, definition));
 }
 
-int tag_rules_check_change(struct apply *a, const State__Service *service)
+static bool changes_writers(const struct service_tags *tags, const State__Service *before)
+{
+    const struct service_tags old = service_tags_of(before->spec);
+
+    return tags->volumes != old.volumes || tags->shares != old.shares ||
+           tags->members != old.members;
+}
+
+int tag_rules_check_change(struct apply *a, const State__Service *service, bool *out_needs_lease)
 {
     scope(service_record_free) State__Service *before = NULL;
     const struct service_tags tags = service_tags_of(service->spec);
@@ -146,8 +178,13 @@ int tag_rules_check_change(struct apply *a, const State__Service *service)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "The tag cais:virtual-address cannot be changed, because clients keep "
                             "the address. Delete the service and create it again.");
+    r = changes_writers(&tags, before) ? writers_check_service(a, service, NULL) : 0;
+    if (r != 0)
+        return out_up(r);
+    *out_needs_lease = tags.failover_ms && tags.failover_ms != exclusive_lease_ms(before->spec);
     changes_members = tags.members != service_tags_of(before->spec).members;
-    if (!changes_members && (!tags.exclusive || service_tags_of(before->spec).exclusive))
+    if (!changes_members &&
+        (!tags.exclusive || tags.failover_ms || service_tags_of(before->spec).exclusive))
         return 0;
     r = service_live_tasks(a, service->seq, &live);
     if (r < 0 || (live == 0 && service->shifting_deployment_seq == 0))

@@ -19,5 +19,9 @@ int tag_rules_check_capacity(struct apply *a, const Ecs__CreateServiceRequest *s
                              const State__TaskDefinition *definition);
 
 /* Both checks, after its tags were changed. It may become exclusive, or gain or lose members, only
- * while it has no tasks, because a task gets its lease and its number when it is placed. */
-int tag_rules_check_change(struct apply *a, const State__Service *service);
+ * while it has no tasks, because a task gets its lease and its number when it is placed. With
+ * cais:failover-after, *out_needs_lease is set instead. */
+int tag_rules_check_change(struct apply *a, const State__Service *service, bool *out_needs_lease);
+
+/* Return the level that the tags in a request need, which may be of any type; or 0. */
+uint32_t tag_rules_level(const ProtobufCMessage *request);

@@ -9,6 +9,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/service/ebs.h"
+#include "server/api/ecs/service/writers.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/api/state/tables_write.h"
 #include "server/base/mem.h"
@@ -165,12 +166,14 @@ static int run(struct apply *a, const State__Cluster *cluster,
     scope(task_tags_fini) struct task_tags tags = {0};
     int r = placing_choose_tags(a, cluster, definition, REQUESTED_TAGS(request), &tags);
 
+    placing.tags = tags.items;
+    placing.tag_count = tags.count;
+    if (r == 0)
+        r = writers_check_standalone(a, &placing, body->n_placements + body->n_failures);
     if (r == 0)
         r = attaching_init(a, request->network_configuration, &attaching);
     if (r != 0)
         return out_up(r);
-    placing.tags = tags.items;
-    placing.tag_count = tags.count;
     copy_failures(a, body->failures, body->n_failures);
     r = place_all(a, cluster, &placing, body);
     if (r == 0)

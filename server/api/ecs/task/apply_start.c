@@ -7,6 +7,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/cluster/capacity_strategy.h"
 #include "server/api/ecs/service/ebs.h"
+#include "server/api/ecs/service/writers.h"
 #include "server/api/ecs/task/apply.h"
 #include "server/base/mem.h"
 #include "server/model/arn/arn.h"
@@ -142,6 +143,8 @@ static int start(struct apply *a, const State__Cluster *cluster,
         r = attaching_init(a, request->network_configuration, &attaching);
     placing.tags = tags.items;
     placing.tag_count = tags.count;
+    if (r == 0)
+        r = writers_check_standalone(a, &placing, body->n_task_ids);
     for (size_t i = 0; i < body->n_task_ids && r == 0; i++)
         r = start_on(a, cluster, &placing, request->container_instances[i], body->task_ids[i]);
     return out_up(r);

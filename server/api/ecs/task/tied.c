@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "server/api/ecs/service/apply.h"
+#include "server/api/ecs/service/writers.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/volumes/apply_pool.h"
 #include "server/api/volumes/policy.h"
@@ -30,6 +31,7 @@ struct uses {
     struct loaded *service; /* NULL: a standalone task, or one without volumes. */
     size_t holding;         /* The first so many hold the task. */
     const char *untracked;  /* A written volume that is left out of `mounted`, or NULL. */
+    bool is_sole_writer;
 };
 
 /* The list stays empty on a Fargate worker of another cluster, which reports its directories as
@@ -37,9 +39,12 @@ struct uses {
 static int read_uses(struct apply *a, const State__TaskDefinition *definition,
                      const State__Task *task, const State__Worker *worker, struct uses *out)
 {
+    const struct service_tags tags = service_tags_of_task(task->n_tags, task->tags);
     struct mounted *mounted = &out->mounted;
+    const State__Settings *settings;
     int r;
 
+    out->is_sole_writer = false;
     out->service = NULL;
     out->holding = 0;
     out->untracked = NULL;
@@ -50,12 +55,20 @@ static int read_uses(struct apply *a, const State__TaskDefinition *definition,
         out->untracked = mounted->written_count ? mounted->names[0] : NULL;
         mounted->count = 0;
     }
-    if (mounted->count == 0 || task->service_seq == 0)
+    if (mounted->count == 0)
         return 0;
-    r = load_service(a, task->service_seq, &out->service);
+    r = apply_settings(a, &settings);
+    if (r == 0 && task->service_seq != 0)
+        r = load_service(a, task->service_seq, &out->service);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (policy_of_tasks(out->service->service, mounted) == VOLUMES_HOLD)
+    if (!out->service) {
+        out->is_sole_writer = policy_is_sole_standalone(settings, tags);
+        out->holding = policy_of_standalone(settings, tags) == VOLUMES_HOLD ? mounted->count : 0;
+        return 0;
+    }
+    out->is_sole_writer = policy_is_sole_writer(settings, out->service->service);
+    if (policy_of_tasks(settings, out->service->service, mounted) == VOLUMES_HOLD)
         out->holding = task->member ? mounted->written_count : mounted->count;
     for (size_t i = 0; task->member && i < mounted->written_count; i++) {
         scope(text_free) char *member =
@@ -194,7 +207,9 @@ int tied_check(struct apply *a, const struct placing *placing, const Command__Pl
     const State__Task task = {.cluster_seq = placing->cluster_seq,
                               .worker_seq = worker->seq,
                               .service_seq = placing->service_seq,
-                              .member = placement->member};
+                              .member = placement->member,
+                              .tags = placing->tags,
+                              .n_tags = placing->tag_count};
     struct uses uses;
     int r = check_member(a, placing, &task, out_refusal);
 
@@ -203,6 +218,8 @@ int tied_check(struct apply *a, const struct placing *placing, const Command__Pl
     r = read_uses(a, placing->definition, &task, worker, &uses);
     for (size_t i = 0; i < uses.mounted.count && r == 0 && !*out_refusal; i++)
         r = check_volume(a, &task, worker, uses.mounted.names[i], i < uses.holding, out_refusal);
+    if (r == 0 && !*out_refusal && uses.is_sole_writer)
+        r = writers_check_placement(a, uses.service, &task, &uses.mounted, out_refusal);
     return err_up(r);
 }
 
@@ -228,12 +245,27 @@ static int report_empty(struct apply *a, struct loaded *service, const State__Ta
                    worker->name, holder->name)));
 }
 
+/* Return TABLE_ABSENT for a standalone task. */
+static int read_policy(struct apply *a, const State__Task *task, struct loaded **out_service,
+                       enum service_volumes *out)
+{
+    const State__Settings *settings;
+    int r = task->service_seq ? load_service(a, task->service_seq, out_service) : TABLE_ABSENT;
+
+    if (r == 0)
+        r = apply_settings(a, &settings);
+    if (r == 0)
+        *out = policy_of_service(settings, (*out_service)->service);
+    return out_up(r);
+}
+
 static int report_untracked(struct apply *a, const State__Task *task, const char *name)
 {
+    enum service_volumes policy;
     struct loaded *service;
-    int r = task->service_seq ? load_service(a, task->service_seq, &service) : TABLE_ABSENT;
+    int r = read_policy(a, task, &service, &policy);
 
-    if (r != 0 || policy_of_service(service->service) == VOLUMES_ANY)
+    if (r != 0 || policy == VOLUMES_ANY)
         return r < 0 ? err_up(r) : 0;
     return err_up(service_add_event(
         a, service, "",
@@ -376,11 +408,12 @@ int tied_lose(struct apply *a, const struct task_pair *pair, const State__Worker
     const State__Task *task = pair->task;
     State__TaskStatus after = *pair->status;
     bool is_held = false, is_restored = false;
+    enum service_volumes policy;
     struct loaded *service;
-    int r = task->service_seq ? load_service(a, task->service_seq, &service) : TABLE_ABSENT;
+    int r = read_policy(a, task, &service, &policy);
 
     *out_stays = false;
-    if (r != 0 || (!task->member && policy_of_service(service->service) != VOLUMES_HOLD))
+    if (r != 0 || (!task->member && policy != VOLUMES_HOLD))
         return r < 0 ? err_up(r) : 0;
     r = claim_held(a, task, worker, &is_held, &is_restored);
     if (task_is_wanted(pair->status))

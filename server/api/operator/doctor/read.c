@@ -18,6 +18,7 @@
 #include "server/api/operator/doctor/upgrade.h"
 #include "server/api/operator/services/condition.h"
 #include "server/api/state/zones.h"
+#include "server/api/volumes/policy.h"
 #include "server/base/text.h"
 #include "server/migrations/state/levels.h"
 
@@ -327,6 +328,28 @@ static int inspect_condition(const struct service_check *check, const State__Ser
     return err_up(r);
 }
 
+/* The upgrade to level 5 sets this tag, so it may be nobody's decision. */
+static int inspect_preference(const struct service_check *check, const State__Service *service,
+                              const char *subject)
+{
+    static const struct finding_kind kind = {SEVERITY_RISK, "volume",
+                                             "If the data matters, set " VOLUMES_TAG
+                                             " to hold or share, or use cais:members. For a "
+                                             "cache, set it to any (docs/reference/volumes.md)."};
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    struct mounted mounted;
+    int r = service_tags_of(service->spec).volumes == VOLUMES_PREFER
+                ? table_service_definition(check->render->txn, service, &definition)
+                : 0;
+
+    mounted_of(definition, &mounted);
+    if (mounted.written_count > 0)
+        inspection_add_production(check->inspection, &kind, subject,
+                                  "with " VOLUMES_TAG "=prefer it may find the volume %s empty",
+                                  mounted.names[0]);
+    return r < 0 ? err_up(r) : 0;
+}
+
 /* The scheduler's simulation counts tasks that are placed, whether or not they work. */
 static int inspect_service(const struct service_check *check, const State__Service *service)
 {
@@ -342,6 +365,8 @@ static int inspect_service(const struct service_check *check, const State__Servi
 
     if (r == 0)
         r = advise_on_service(txn, service, &fix);
+    if (r == 0)
+        r = inspect_preference(check, service, subject);
     kind.fix = fix;
     while (r == 0 && scan_next(&scan, &deployment)) {
         running += deployment->running_count;

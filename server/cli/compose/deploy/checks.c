@@ -72,24 +72,6 @@ static void check_sizes(struct deploy *deploy, json_t *volumes)
     }
 }
 
-/* A task without a service would get an empty volume in place of one on another worker. */
-static void check_one_home(struct deploy *deploy, json_t *volumes,
-                           const struct plan_service *service)
-{
-    const char *home = text_at(volumes_home(volumes, service), "worker");
-
-    foreach_member (volume, service->shared_volumes) {
-        const struct plan_service user = {
-            .shared_volumes = pool_pack(deploy->project, "{s:b}", volume.key, true)};
-        const char *worker = text_at(volumes_home(volumes, &user), "worker");
-
-        if (worker && !text_equals(worker, home))
-            project_error(deploy->project, service->name,
-                          "the volume %s is on the worker %s, and another one on %s: move one",
-                          volume.key, worker, home);
-    }
-}
-
 static void check_data(struct deploy *deploy)
 {
     struct project *project = deploy->project;
@@ -114,9 +96,6 @@ static void check_data(struct deploy *deploy)
                          "and not the data in the volume %s. To mount that, remove :ro; if you do "
                          "not need it, remove the volume",
                          volume.key);
-    foreach_service (service, deploy->plan)
-        if (service->is_one_off)
-            check_one_home(deploy, volumes, service);
     check_sizes(deploy, volumes);
     foreach_member (secret, deploy->plan->external_secrets)
         if (!call_unless(deploy, "*NotFoundException", SECRETS "DescribeSecret", "{s:s}",

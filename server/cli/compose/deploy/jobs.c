@@ -2,6 +2,7 @@
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/definitions.h"
 #include "server/cli/compose/deploy/steps.h"
+#include "server/model/task/service_tags.h"
 #include "server/model/task/short_id.h"
 #include "server/system/clock.h"
 
@@ -70,19 +71,19 @@ const char *job_run(struct deploy *deploy, const struct plan_service *service,
 {
     struct project *project = deploy->project;
     const json_t *planned = plan_resolve(project, service->request, deploy->ids), *response;
-    const char *home = text_at(volumes_home(volumes_list(deploy), service), "worker");
-    json_t *constraints = value_at(planned, "placementConstraints");
+    json_t *tags = plan_tags(project, true);
 
-    if (home) /* Volumes hold only services. */
-        json_array_append_new(constraints, json_pack("{s:s, s:s+}", "type", "memberOf",
-                                                     "expression", "ec2InstanceId == ", home));
+    /* As in Docker, it writes to its volumes beside their services. */
+    json_array_append_new(tags, json_pack("{s:s, s:s}", "key", VOLUMES_TAG, "value", "share"));
     response = call(deploy, ECS "RunTask", "{s:s, s:s, s:O, s:O, s:O*}", "taskDefinition",
-                    definition, "startedBy", starter_of(project), "tags", plan_tags(project, true),
-                    "placementConstraints", constraints, "networkConfiguration",
-                    value_at(planned, "networkConfiguration"));
+                    definition, "startedBy", starter_of(project), "tags", tags,
+                    "placementConstraints", value_at(planned, "placementConstraints"),
+                    "networkConfiguration", value_at(planned, "networkConfiguration"));
     if (text_at(response, "failures.0.reason"))
         project_error(project, service->name, "no worker can run it: %s",
-                      text_at(response, "failures.0.reason"));
+                      text_equals(text_at(response, "failures.0.reason"), "VOLUME")
+                          ? "its volumes are on different workers, or on one that cannot"
+                          : text_at(response, "failures.0.reason"));
     if (service->model) /* A stand-in has none. */
         deploy_changed(deploy, service->name, "running once");
     return text_at(response, "tasks.0.taskArn");

@@ -6,6 +6,7 @@
 #include "server/cli/reply.h"
 #include "server/cli/services/listing.h"
 #include "server/model/task/restart_rule.h"
+#include "server/model/task/service_tags.h"
 #include "server/system/clock.h"
 
 #define BREAKER "deploymentCircuitBreaker"
@@ -104,8 +105,33 @@ void service_prepare(struct deploy *deploy, const struct plan_service *service,
     send_change(deploy, ECS "CreateService", request);
 }
 
-/* Tags that were added by hand stay. LOST_AFTER_TAG comes with `restart: "no"`, and cannot be
- * combined with a lease. */
+static void add_tag(struct deploy *deploy, const json_t *actual, const json_t *tag)
+{
+    call(deploy, ECS "TagResource", "{s:s, s:[O]}", "resourceArn", text_at(actual, "serviceArn"),
+         "tags", tag);
+}
+
+static void remove_tag(struct deploy *deploy, const json_t *actual, const char *key)
+{
+    call(deploy, ECS "UntagResource", "{s:s, s:[s]}", "resourceArn", text_at(actual, "serviceArn"),
+         "tagKeys", key);
+}
+
+/* Return the tag that ends the sharing of volumes, or NULL. The managers accept it only after the
+ * update that leaves one writer. */
+static const json_t *late_tag(const json_t *actual, json_t *tags)
+{
+    const bool has_several = reply_number(actual, "desiredCount") > 1 ||
+                             text_equals(tag_value(value_at(actual, "tags"), VOLUMES_TAG), "share");
+
+    return has_several && text_equals(tag_value(tags, VOLUMES_TAG), "hold") &&
+                   !text_equals(tag_value(value_at(actual, "tags"), VOLUMES_TAG), "hold")
+               ? array_find(tags, "key", VOLUMES_TAG)
+               : NULL;
+}
+
+/* Tags that were added by hand stay, except FAILOVER_TAG, which may lose writes. LOST_AFTER_TAG
+ * comes with `restart: "no"`, and cannot be combined with a lease. */
 static void update_tags(struct deploy *deploy, const struct plan_service *service,
                         const json_t *actual, json_t *tags)
 {
@@ -113,20 +139,21 @@ static void update_tags(struct deploy *deploy, const struct plan_service *servic
 
     if (tag_value(value_at(actual, "tags"), LOST_AFTER_TAG) && !tag_value(tags, LOST_AFTER_TAG) &&
         text_equals(definition_label(definition_in_use(deploy, service), RESTART_LABEL), "no"))
-        call(deploy, ECS "UntagResource", "{s:s, s:[s]}", "resourceArn",
-             text_at(actual, "serviceArn"), "tagKeys", LOST_AFTER_TAG);
+        remove_tag(deploy, actual, LOST_AFTER_TAG);
+    if (tag_value(value_at(actual, "tags"), FAILOVER_TAG) && !tag_value(tags, FAILOVER_TAG)) {
+        remove_tag(deploy, actual, FAILOVER_TAG);
+        deploy_report(service->name, "no longer fails over, since it has no x-cais-failover");
+    }
     foreach_item (tag, tags)
-        if (!array_contains(value_at(actual, "tags"), tag) &&
+        if (!array_contains(value_at(actual, "tags"), tag) && tag != late_tag(actual, tags) &&
             !(has_lease && text_equals(text_at(tag, "key"), LOST_AFTER_TAG)))
-            call(deploy, ECS "TagResource", "{s:s, s:[O]}", "resourceArn",
-                 text_at(actual, "serviceArn"), "tags", tag);
+            add_tag(deploy, actual, tag);
 }
 
 void service_forget_stop(struct deploy *deploy, const json_t *described)
 {
     if (tag_value(value_at(described, "tags"), STOPPED_TAG))
-        call(deploy, ECS "UntagResource", "{s:s, s:[s]}", "resourceArn",
-             text_at(described, "serviceArn"), "tagKeys", STOPPED_TAG);
+        remove_tag(deploy, described, STOPPED_TAG);
 }
 
 /* The circuit breaker is set with each change, and so does not count as one. */
@@ -139,10 +166,14 @@ static bool differs(const json_t *actual, const json_t *request, const char *ign
     return !value_covers(actual, compared);
 }
 
-/* ECS applies new placement rules only to new tasks. */
+/* New placement rules and leases apply only to new tasks. */
 static bool needs_new_tasks(const json_t *actual, const json_t *request)
 {
-    return !value_covers(value_at(actual, "placementConstraints"),
+    const char *failover = tag_value(value_at(request, "tags"), FAILOVER_TAG);
+
+    return (failover &&
+            !text_equals(tag_value(value_at(actual, "tags"), FAILOVER_TAG), failover)) ||
+           !value_covers(value_at(actual, "placementConstraints"),
                          value_at(request, "placementConstraints")) ||
            text_equals(text_at(primary_of(actual), "rolloutState"), "FAILED");
 }
@@ -183,18 +214,15 @@ static void stop_surplus_unhealthy(struct deploy *deploy, const struct plan_serv
                  "Unhealthy, and replaced by a newer version");
 }
 
-const json_t *service_apply(struct deploy *deploy, const struct plan_service *service,
-                            const char *definition)
+static const json_t *update_service(struct deploy *deploy, const struct plan_service *service,
+                                    const json_t *actual, json_t *request)
 {
-    const json_t *actual = json_object_get(deploy->services, service->ecs_name), *primary;
     const json_int_t running = reply_number(actual, "runningCount");
     const bool was_running = running > 0;
-    json_t *request = request_of(deploy, service, definition);
     const bool is_forced = deploy->options.recreates || needs_new_tasks(actual, request);
+    const json_t *primary;
     const char *action;
 
-    update_tags(deploy, service, actual, value_at(request, "tags"));
-    service_forget_stop(deploy, actual);
     json_object_del(request, "tags");
     json_object_del(request, "serviceName");
     json_object_del(request, "schedulingStrategy");
@@ -216,6 +244,22 @@ const json_t *service_apply(struct deploy *deploy, const struct plan_service *se
         deploy_report(service->name,
                       "down until its new task runs; unless it is a database, "
                       "deploy.update_config.order: start-first and a healthcheck avoid that");
+    return primary;
+}
+
+const json_t *service_apply(struct deploy *deploy, const struct plan_service *service,
+                            const char *definition)
+{
+    const json_t *actual = json_object_get(deploy->services, service->ecs_name), *primary;
+    json_t *request = request_of(deploy, service, definition);
+    json_auto_t *tags = json_incref(value_at(request, "tags"));
+    const json_t *late = late_tag(actual, tags);
+
+    update_tags(deploy, service, actual, tags);
+    service_forget_stop(deploy, actual);
+    primary = update_service(deploy, service, actual, request);
+    if (late)
+        add_tag(deploy, json_object_get(deploy->services, service->ecs_name), late);
     return primary;
 }
 

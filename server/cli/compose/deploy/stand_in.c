@@ -70,20 +70,15 @@ static json_t *definition_of(struct project *project, const char *service, const
                      "containerDefinitions", container, "tags", plan_tags(project, true));
 }
 
-static const char *run_task(struct deploy *deploy, const char *service, const json_t *described,
-                            const char *definition)
+static const char *run_task(struct deploy *deploy, const char *service, const char *definition)
 {
     struct project *project = deploy->project;
     const struct plan_service job = {
         .name = service,
         .request =
             pool_pack(project, "{s:[{s:s, s:s}]}", "placementConstraints", "type", "memberOf",
-                      "expression", "attribute:" DOCKER_LABELS_ATTRIBUTE " exists"),
-        .shared_volumes = pool_pack(project, "{}")};
+                      "expression", "attribute:" DOCKER_LABELS_ATTRIBUTE " exists")};
 
-    foreach_item (volume, value_at(described, "taskDefinition.volumes"))
-        if (is_lasting(volume))
-            set_add(job.shared_volumes, text_at(volume, "name"));
     return job_run(deploy, &job, definition);
 }
 
@@ -102,7 +97,7 @@ const json_t *stand_in_start(struct deploy *deploy, const char *service, const j
         "taskDefinition.taskDefinitionArn");
     if (!definition)
         return NULL;
-    arn = run_task(deploy, service, described, definition);
+    arn = run_task(deploy, service, definition);
     task = arn ? task_await(deploy, arn, task_has_started, "start") : NULL;
     definition_discard(deploy, definition);
     if (task_has_stopped(task))

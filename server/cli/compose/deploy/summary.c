@@ -8,6 +8,7 @@
 #include "server/cli/table.h"
 #include "server/model/balancing/node_addresses.h"
 #include "server/model/task/image_volumes.h"
+#include "server/model/task/service_tags.h"
 
 /* Return where clients reach a load balancer. */
 static const char *host_of(struct deploy *deploy, const char *balancer)
@@ -137,7 +138,7 @@ static json_t *pool_writer_risk(struct deploy *deploy, const struct plan_service
                             "services.0.tags");
 
     return json_sprintf(
-        text_equals(tag_value(tags, "cais:exclusive"), "on")
+        text_equals(tag_value(tags, "cais:exclusive"), "on") || tag_value(tags, FAILOVER_TAG)
             ? "%s runs only in %s, and is down until its lease has ended and it has "
               "restarted elsewhere, with its data in the pool"
             : "%s runs only in %s, and restarts elsewhere with its data in the pool; "

@@ -11,8 +11,9 @@
 #include "server/cli/compose/read/scalars.h"
 #include "server/model/task/docker_labels.h"
 #include "server/model/task/image_volumes.h"
+#include "server/model/task/volume_name.h"
 
-enum { HOSTNAME_CHARS = 63, MARK_DIGITS = 10, NAME_DIGITS = 8 };
+enum { HOSTNAME_CHARS = 63, MARK_DIGITS = 10, NAME_DIGITS = VOLUME_ANONYMOUS_DIGITS - MARK_DIGITS };
 
 static bool is_stateless(struct compose_plan *plan, const struct plan_service *service)
 {
@@ -48,7 +49,7 @@ void plan_lasting(struct compose_plan *plan, struct plan_service *service)
 
 const char *plan_anonymous_mark(struct project *project)
 {
-    return pool_format(project, "-anonymous-%s",
+    return pool_format(project, VOLUME_ANONYMOUS_MARK "%s",
                        pool_digest(project, pool_pack(project, "s", project->name), MARK_DIGITS));
 }
 

@@ -10,6 +10,7 @@
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
 #include "server/cli/compose/read/scalars.h"
+#include "server/model/task/service_tags.h"
 #include "server/model/task/volume.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
@@ -572,14 +573,49 @@ static void add_anchor(struct compose_plan *plan, struct plan_service *service, 
             add_anchor(plan, other, anchor);
 }
 
+/* Return the service whose task runs this one. */
+static const struct plan_service *holder_of(const struct compose_plan *plan,
+                                            const struct plan_service *service)
+{
+    return service->owner ? plan_find(plan, service->owner) : service;
+}
+
+/* Jobs and global services always share, so nobody has to do that for their sake. */
+static bool has_other_writer(const struct compose_plan *plan, const struct plan_service *holder,
+                             const char *volume)
+{
+    foreach_service (other, plan)
+        if (holder_of(plan, other) != holder && !other->is_job && !other->is_daemon &&
+            json_is_true(json_object_get(other->shared_volumes, volume)))
+            return true;
+    return json_object_get(plan->external_volumes, volume);
+}
+
+/* Return whether the file lets another task write to a volume beside this service's. */
+static bool asks_to_share(const struct compose_plan *plan, const struct plan_service *service)
+{
+    const struct plan_service *holder = holder_of(plan, service);
+    const bool has_several =
+        json_integer_value(value_at(holder->request, "desiredCount")) > 1 ||
+        text_equals(text_at(holder->model, "deploy.update_config.order"), "start-first");
+
+    foreach_member (volume, service->shared_volumes)
+        if (json_is_true(volume.value) &&
+            (has_several || has_other_writer(plan, holder, volume.key)))
+            return true;
+    return false;
+}
+
 void plan_hold(const struct compose_plan *plan, struct plan_service *service)
 {
-    struct plan_service *holder = service->owner ? plan_find(plan, service->owner) : service;
+    json_t *request = holder_of(plan, service)->request;
 
-    if (json_object_size(service->shared_volumes) > 0 && !service->is_daemon &&
-        !array_find(value_at(holder->request, "tags"), "key", "cais:volumes"))
-        append_packed(holder->request, "tags", "{s:s, s:s}", "key", "cais:volumes", "value",
-                      "hold");
+    if (json_object_size(service->shared_volumes) == 0 || service->is_daemon)
+        return;
+    if (!array_find(value_at(request, "tags"), "key", VOLUMES_TAG))
+        append_packed(request, "tags", "{s:s, s:s}", "key", VOLUMES_TAG, "value", "hold");
+    if (asks_to_share(plan, service))
+        set_text(array_find(value_at(request, "tags"), "key", VOLUMES_TAG), "value", "share");
 }
 
 void plan_anchor(struct compose_plan *plan)

@@ -1,10 +1,15 @@
 /* How many tasks run, where, and how they are replaced. */
+#include <math.h>
+
 #include "server/base/text.h"
 #include "server/cli/compose/plan/translate.h"
+#include "server/cli/compose/read/scalars.h"
 #include "server/model/task/restart_rule.h"
+#include "server/model/task/service_tags.h"
 
-#define WORD_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@"
-#define COMPLETED  "service_completed_successfully"
+#define WORD_CHARS   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-/:@"
+#define FAILOVER_KEY "x-cais-failover"
+#define COMPLETED    "service_completed_successfully"
 
 /* Take a key that must be one of `choices`. Return its value, or else `fallback`. */
 static const char *take_choice(struct compose_plan *plan, json_t *object, const char *path,
@@ -82,11 +87,30 @@ static void plan_restarts(struct compose_plan *plan, struct plan_service *servic
         text = "always";
     } else if (!service->is_job && !text) {
         text = "on-failure";
-    } else if (!service->is_job && rule.when == RESTART_NEVER) {
+    } else if (!service->is_job && rule.when == RESTART_NEVER && !value_at(model, FAILOVER_KEY)) {
         append_packed(service->request, "tags", "{s:s, s:s}", "key", LOST_AFTER_TAG, "value",
                       "never");
     }
     set_text(ensure_object(service->container, "dockerLabels"), RESTART_LABEL, text);
+}
+
+/* What `run` starts is an ordinary task, whatever its service has. */
+static void plan_failover(struct compose_plan *plan, struct plan_service *service)
+{
+    const char *text = take_text(plan, service->model, FAILOVER_KEY);
+    const double seconds = text ? scalar_seconds(text) : 0;
+
+    if (!text || service->is_one_off)
+        return;
+    if (service->is_job || service->is_daemon || service->database || service->owner)
+        refuse(plan, service->model, FAILOVER_KEY,
+               "is not for a job, a global service, a replicated database, or a service that runs "
+               "in another's task");
+    else if (seconds < SERVICE_FAILOVER_MIN_SECONDS || seconds > SERVICE_LEASE_MAX_SECONDS)
+        refuse(plan, service->model, FAILOVER_KEY, "must be from 5s to 1h");
+    else
+        append_packed(service->request, "tags", "{s:s, s:o}", "key", FAILOVER_TAG, "value",
+                      json_sprintf("%.0f", ceil(seconds)));
 }
 
 static void plan_dependencies(struct compose_plan *plan, struct plan_service *service)
@@ -121,6 +145,7 @@ void plan_lifecycle(struct compose_plan *plan, struct plan_service *service)
                          value_at(model, "healthcheck.test");
     if (!service->database)
         plan_restarts(plan, service);
+    plan_failover(plan, service);
     plan_dependencies(plan, service);
     if (service->is_daemon && (count || service->is_job))
         refuse(plan, model, "deploy.mode",

@@ -248,6 +248,7 @@ static const struct field service[] = {
     {"develop", .parse = NULL},
     {"device_cgroup_rules", .parse = parse_text, .flags = FIELD_LIST},
     {"devices", .parse = parse_device, .fields = device, .flags = FIELD_LIST},
+    {"x-cais-failover", .parse = parse_duration, .flags = FIELD_KEEP_ZERO},
     {"x-cais-replicated", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
     {"x-cais-stateless", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
     {"dns", .parse = parse_text, .flags = FIELD_LIST},
