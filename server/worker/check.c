@@ -29,6 +29,7 @@
 #include "server/worker/oci/oci_probe.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/users/task_users.h"
+#include "server/worker/volumes/store/snapshot_store.h"
 #include "storage/files/file.h"
 
 enum {
@@ -284,6 +285,17 @@ static void check_disk(struct report *report, const char *dir)
              free_mib < CHECK_DISK_MIB ? ": tasks, their images and logs need more" : "");
 }
 
+static void check_snapshots(struct report *report, const char *dir)
+{
+    scope(text_free) char *existing_dir = task_dir_nearest(dir);
+    scope(text_free) char *obstacle = snapshot_store_obstacle(existing_dir);
+
+    if (obstacle)
+        add_line(report, DEGRADED, "snapshots", "volumes here get no standby copy: %s", obstacle);
+    else
+        add_line(report, GOOD, "snapshots", "of volumes, with btrfs");
+}
+
 char *check_impaired(const char *dir, const char *oci)
 {
     int r;
@@ -338,6 +350,7 @@ bool check_machine(const struct check_config *config, struct buffer *out)
     check_routes(&report, dir);
     check_balancers(&report);
     check_disk(&report, dir);
+    check_snapshots(&report, dir);
     check_clock(&report);
     return report.works;
 }

@@ -42,6 +42,7 @@
 #include "server/worker/session/session.h"
 #include "server/worker/session/worker_core.h"
 #include "server/worker/shutdown.h"
+#include "server/worker/volumes/store/store_guard.h"
 #include "server/worker/volumes/sync/volume_sync.h"
 
 struct worker {
@@ -64,7 +65,8 @@ struct worker {
     struct routes *routes;     /* Owned here until it is handed to `map`. */
     struct map_tasks map_tasks;
     struct map_watch *map;
-    struct impairer *impairer;   /* NULL if fault injection is disabled. */
+    struct impairer *impairer; /* NULL if fault injection is disabled. */
+    struct store_guard *store_guard;
     struct volume_sync *volumes; /* NULL if tasks are hollow. */
     struct prefetch *prefetch;   /* NULL if no images are pulled ahead. */
     bool is_powered_off;   /* An experiment is simulating a power cut, so the core gets no turns. */
@@ -371,6 +373,7 @@ static int open_parts(struct worker *worker, uv_loop_t *loop, const struct worke
 static void close_parts(struct worker *worker)
 {
     volume_sync_close(worker->volumes);
+    store_guard_close(steal(worker->store_guard));
     impairer_close(worker->impairer);
     remote_listener_close(worker->remote_listener);
     meter_close(worker->meter);
@@ -553,6 +556,7 @@ static void open_volumes(struct worker *worker, uv_loop_t *loop, const struct wo
                                                .dir = worker->dir,
                                                .file_systems = config->file_systems};
 
+    worker->store_guard = store_guard_open(loop, worker->dir);
     worker->volumes = volume_sync_open(loop, &volumes);
 }
 

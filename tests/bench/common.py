@@ -151,6 +151,7 @@ def scratch(name):
     try:
         yield path
     finally:
+        harness.unmount_stores(path)
         if keep:
             print(f"kept: {path}", file=sys.stderr)
         else:

@@ -22,7 +22,7 @@ FATAL_EVENTS = ("answer.failed", "manager.crashed", "manager.begins_again", "man
                 "storage.damaged")
 FATAL_EVENT = re.compile(rf" error ({'|'.join(map(re.escape, FATAL_EVENTS))})\b.*")
 SANITIZER_REPORT = re.compile(r"ERROR: \w+Sanitizer|: runtime error: ")
-WITHOUT_NODES = {"images", "tasks", "ended", "volumes"}  # Large directories of workers.
+WITHOUT_NODES = {"images", "tasks", "ended", "volumes", "store"}  # Large directories of workers.
 # ASan's usual quarantine is 256 MB for each process, and a lab has twenty.
 ASAN_OPTIONS = "quarantine_size_mb=16"
 # Together with gcc's ASan, UBSan writes its report to standard error, and only the summary to log_path.
@@ -107,7 +107,7 @@ def problems_in(log, expected_events):
 
 @contextlib.contextmanager
 def checked_environment(module, base):
-    """The environment of a file's processes. The file fails if one of them outlives it or has written a sanitizer's report,
+    """The environment of a file's processes. The file fails if one of them or a store outlives it, if one has written a sanitizer's report,
     or if a manager has logged one of FATAL_EVENTS."""
     source = pathlib.Path(module.__file__)
     earlier = set(base.iterdir())
@@ -126,6 +126,7 @@ def checked_environment(module, base):
             patch.setenv(harness.FLAPPING, "0")
         yield
         problems = [f"left running: {line}" for line in end_processes_left(owner, f"{base}/")]
+        problems += [f"left mounted: {path}" for path in harness.unmount_stores(base)]
         written = [path.read_text(errors="replace") for path in sorted(pathlib.Path(reports).glob("report.*"))]
         problems += [text for text in written if re.search(r"(ERROR|SUMMARY): \w+Sanitizer|runtime error: ", text)]
         for path in files_of_nodes([reports, *(path for path in set(base.iterdir()) - earlier if not path.is_symlink())]):

@@ -92,7 +92,7 @@ class Site:
         worker = path.parts[-3]
         (task,) = (task for task in self.tasks(service) if self.worker_of(task) == worker)
         self.lab.cais("kill", "--tasks", worker)
-        shutil.rmtree(path)
+        harness.remove_volume(path)
         self.start(worker)
         return task
 

@@ -282,6 +282,24 @@ def kill_tasks(ids):
             os.kill(pid, signal.SIGKILL)
 
 
+def unmount_stores(directory):
+    """Unmount the stores that workers below the directory have mounted, which outlast them. Return their paths."""
+    mounts = [line.split() for line in pathlib.Path("/proc/mounts").read_text(errors="replace").splitlines()]
+    points = [re.sub(r"\\([0-7]{3})", lambda code: chr(int(code[1], 8)), point) for _, point, kind, options, *_ in mounts
+              if kind == "btrfs" and "nodatasum" in options and point.endswith("/store")]
+    ours = [point for point in points if point.startswith(f"{directory}/")]
+    for point in ours:
+        subprocess.run(["umount", "--lazy", point], check=False)
+        with contextlib.suppress(OSError):
+            os.rmdir(point)  # This removes the mount's copies in other namespaces.
+    return ours
+
+
+def remove_volume(path):
+    """Delete a volume by hand, as a directory or as a link into the store."""
+    subprocess.run(["rm", "-r", path], check=True)
+
+
 def is_leak_checker(directory):
     """Whether /proc/PID is the helper that LeakSanitizer clones at a program's exit, which has the program's command line
     but no exit signal. If a test kills it, the program waits for it forever."""

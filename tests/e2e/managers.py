@@ -140,6 +140,7 @@ class Managers:
             self.kill_worker(name)
         for memory in self.path.glob("*/memory"):  # A killed worker leaves its tmpfs directory.
             shutil.rmtree(memory.resolve(), ignore_errors=True)
+        harness.unmount_stores(self.path)
 
     close = end
 

@@ -232,7 +232,7 @@ def test_a_task_starts_empty_when_its_missing_volume_is_given_up(site):
     terminal, home = site.terminal, site.new_worker()
     site.serve("gone", home)
     site.scale("gone", 0)
-    shutil.rmtree(site.path / home / "volumes/gone")
+    harness.remove_volume(site.path / home / "volumes/gone")
     site.wait_copies("gone", **{home: "missing"})
     terminal.cais("volumes move gone")
     assert "no longer has the volume's directory" in terminal.follow("has its data: see `cais volumes show", more="gone")
@@ -268,7 +268,7 @@ def test_a_missing_volume_with_a_backup_is_restored_or_given_up(site):
 
     def delete_directory():
         site.scale("kept", 0)
-        shutil.rmtree(site.path / home / "volumes/kept")
+        harness.remove_volume(site.path / home / "volumes/kept")
         site.wait_copies("kept", **{home: "missing"})
         site.scale("kept", 1)
 

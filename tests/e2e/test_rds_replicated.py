@@ -1,7 +1,6 @@
 """RDS's operations on a Multi-AZ PostgreSQL instance with three members. The tests share one lab, and run in order."""
 import json
 import re
-import shutil
 
 import psycopg2
 import pytest
@@ -155,7 +154,7 @@ def test_a_member_whose_disk_is_replaced_is_copied_again(site):
     site.lab.cais("kill", worker, "--tasks")
     wait_until("it is lost", lambda: members(site, "pg")[number][2] == "unreachable", every=0.3)
     (volume,) = site.lab.directory.glob(f"{worker}/volumes/rds-data.rds-pg-*")
-    shutil.rmtree(volume)
+    harness.remove_volume(volume)
     site.lab.cais("start", worker)
     wait_protected(site, "pg")
     assert site.sql("pg", "select * from kept", "another password") == [7]

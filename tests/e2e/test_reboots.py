@@ -111,7 +111,7 @@ class Shop:
         return next(each for each in json.loads(self.site.run_cais("workers", "list", "--json"))["workers"] if each["name"] == name)
 
     def journal(self):
-        return next((self.site.path / "b" / "volumes").rglob("journal")).read_text().split()
+        return next(self.site.machines["b"].file(self.site.path / "b/volumes").glob("*/journal")).read_text().split()
 
     def stopped_reason(self, task):
         def stopped():

@@ -2,7 +2,6 @@
 import contextlib
 import os
 import re
-import shutil
 import time
 
 import pytest
@@ -40,7 +39,7 @@ def test_a_cluster_whose_volume_hardly_changes_writes_nothing(cluster):
 
 def test_a_volume_is_listed_with_its_size_and_user_until_it_is_removed(cluster):
     # The file appears at once, because a size within a tenth of the stored one does not replace it.
-    cluster.add_service("db", "pg", f"head -c {3 * MIB} /dev/urandom >table; sync table; ln table data/table; {WRITE}")
+    cluster.add_service("db", "pg", f"fallocate -l {3 * MIB} data/table; {WRITE}")
     task, _ = cluster.wait_running("db")
     wait_until("its size is known", lambda: (cluster.metric("cais_volume_size_bytes", volume="pg") or 0) >= 3 * MIB)
     assert cluster.metric("cais_volume_copies", volume="pg") == 1
@@ -62,7 +61,7 @@ def test_a_task_fails_instead_of_starting_on_a_volume_that_was_deleted_by_hand(c
     first, _ = cluster.wait_running("lost")
     cluster.wait_copies("lost", w11="present")
     cluster.stop_tasks("lost")
-    shutil.rmtree(directory)
+    harness.remove_volume(directory)
     cluster.wait_copies("lost", w11="missing")
     assert "lost needs attention" in cluster.volumes("list").stdout
     wait_until("the metric has it", lambda: cluster.metric("cais_volume_copies_missing", volume="lost") == 1)

@@ -109,3 +109,20 @@ def test_a_volume_is_not_rebuilt_under_a_running_task(lab, project):
     task = wait_until("it fails", lambda: (task := ecs.describe_tasks(tasks=[arn])["tasks"][0])["lastStatus"] == "STOPPED" and task)
     assert "a task without that limit uses it" in str(task)
     assert project.shell("a", "touch /data/more; ls /data").split() == ["more", "seed"]
+
+
+@pytest.mark.slow
+def test_an_image_from_outside_the_store_moves_in_with_its_limit(lab, project):
+    volume = Volume(lab, "app_data")
+    volume.ecs.register_task_definition(
+        family="outside", networkMode="none",
+        volumes=[{"name": "app_data", "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True, "driverOpts": {"cais.size": "32M"},
+                                                                    "labels": {"cais.standby": "off"}}}],
+        containerDefinitions=[{"name": "main", "image": project.variables["IMAGE"], "memory": 64, "command": ["sh", "-c", "echo own >/data/own"],
+                               "mountPoints": [{"sourceVolume": "app_data", "containerPath": "/data"}]}])
+    arn = volume.ecs.run_task(taskDefinition="outside")["tasks"][0]["taskArn"]
+    wait_until("it has ended", lambda: volume.ecs.describe_tasks(tasks=[arn])["tasks"][0]["lastStatus"] == "STOPPED")
+    assert volume.path().is_file()
+    deploy(project, None)
+    assert volume.path().is_symlink() and project.shell("a", "cat /data/own") == "own"
+    assert_limited(project, 32)

@@ -23,7 +23,7 @@ APPENDER = """trap exit TERM; n=0
 
 def contents(root):
     """Return path -> everything that a copy must preserve."""
-    found, names = {}, {}
+    found, names, root = {}, {}, root.resolve()
     for path in [root, *sorted(harness.paths_below(root))]:
         info, name = path.lstat(), str(path.relative_to(root))
         found[name] = {"mode": oct(info.st_mode), "owner": (info.st_uid, info.st_gid), "same as": names.setdefault(info.st_ino, name)}
@@ -42,14 +42,18 @@ def pause(seconds):
 
 
 class Volume:
-    """A shared volume, and a task definition of the same name whose container mounts it at `data`."""
+    """A shared volume, and a task definition of the same name whose container mounts it at `data`.
 
-    def __init__(self, lab, name, image=None, command=COUNTER):
+    Without `standby` it has no standby copy, so it is moved with rsync, and a drain leaves it behind.
+    """
+
+    def __init__(self, lab, name, image=None, command=COUNTER, standby=False):
         self.lab, self.name, self.ecs = lab, name, lab.client()
         self.ecs.create_cluster()
         self.ecs.register_task_definition(
             family=name, **({"networkMode": "none"} if image else {}),
-            volumes=[{"name": name, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}}],
+            volumes=[{"name": name, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True,
+                                                                  "labels": {"cais.standby": "on" if standby else "off"}}}],
             containerDefinitions=[{"name": "main", "image": image or "none", "memory": 64, "stopTimeout": 120, "command": ["sh", "-c", command],
                                    "mountPoints": [{"sourceVolume": name, "containerPath": "/data"}]}])
 

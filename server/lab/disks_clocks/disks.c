@@ -19,6 +19,8 @@
 #include "server/worker/volumes/disk_image.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/pool_volume.h"
+#include "server/worker/volumes/store/store_image.h"
+#include "server/worker/volumes/store/store_space.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -167,8 +169,10 @@ static int apply_defects(struct disk *disk)
 
 static int mount_disk(struct disk *disk)
 {
-    int r = disk_image_mount(disk->path);
+    int r = store_image_unmount(disk->dir); /* It was on the disk's last mount. */
 
+    if (r == 0)
+        r = disk_image_mount(disk->path);
     if (r < 0)
         return err_up(r);
     remove_filler(disk);
@@ -203,6 +207,8 @@ int disks_set_defects(struct disks *disks, size_t node, bool is_full, bool is_de
         log_failure(disk, strerror(-r));
         return err_up(r);
     }
+    if (disk->state == DISK_WORKING && store_image_is_mounted(disk->dir))
+        (void)store_space_adjust(disk->dir); /* The agent would do it only a moment later. */
     return revives ? kill_users(&disks->daemon->inventory, node) : 0;
 }
 
@@ -229,7 +235,9 @@ void disks_remove(struct disks *disks, size_t node)
     int r;
 
     remove_filler(disk);
-    r = disk_image_unmount(disk->path);
+    r = store_image_unmount(disk->dir);
+    if (r == 0)
+        r = disk_image_unmount(disk->path);
     if (r == 0)
         r = disk_image_unmount(disk->encrypted_path);
     if (r < 0)

@@ -22,6 +22,7 @@
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/users/id_range.h"
 #include "server/worker/volumes/disk_image.h"
+#include "server/worker/volumes/store/store_image.h"
 #include "storage/files/directory.h"
 
 enum { STEP_MS = 5, STEPS_MAX = 400, CGROUP_DEPTH_MAX = 8 };
@@ -147,6 +148,7 @@ static void clear_worker(void *context, const char *worker_dir)
     log_failure(worker_dir, private_files_clear(worker_dir));
     log_failure(worker_dir, network_leave(worker_dir));
     clear_filter(worker_dir);
+    log_failure(worker_dir, store_image_unmount(worker_dir));
     unmount_disks_in(worker_dir);
 }
 

@@ -82,12 +82,15 @@ static void give_address(json_t *definition, bool is_command)
     }
 }
 
+/* Outside the store, no snapshot syncs the program's files for it, and a power cut can tear them.
+ */
 static void give_volume(json_t *definition, const char *name, bool runs_image)
 {
     definition_add_volume(definition,
-                          json_pack("{s:s, s:{s:s, s:b, s:{s:s}}}", "name", name,
+                          json_pack("{s:s, s:{s:s, s:b, s:{s:s, s:s}}}", "name", name,
                                     "dockerVolumeConfiguration", "scope", "shared", "autoprovision",
-                                    1, "labels", "cais.variable", DATA_VARIABLE),
+                                    1, "labels", "cais.variable", DATA_VARIABLE, "cais.standby",
+                                    "off"),
                           DATA_PATH);
     if (runs_image)
         definition_set_variable(definition, DATA_VARIABLE, DATA_PATH);

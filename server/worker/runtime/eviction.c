@@ -55,6 +55,9 @@ const char *eviction_reason(int cause)
     case EVICTION_DISK_FULL:
         return "EphemeralStorageError: the worker's disk is nearly full, and this task's files "
                "outside shared volumes take the most";
+    case EVICTION_STORE_FAILED:
+        return "VolumeError: the worker's disk was full or failed, and the file system of the "
+               "task's volumes must be mounted again";
     default:
         return NULL;
     }
@@ -107,16 +110,16 @@ static struct tree_size measure(const char *task_path)
     return size;
 }
 
-static void evict(const char *dir, struct victim victim, enum eviction_cause cause)
+void eviction_send(const char *dir, const char *task_id, struct tree_size size,
+                   enum eviction_cause cause)
 {
-    scope(text_free) char *path = task_dir_path(dir, victim.id);
+    scope(text_free) char *path = task_dir_path(dir, task_id);
     pid_t supervisor = task_dir_lock_holder(path);
 
     if (supervisor > 0 &&
         sigqueue(supervisor, EVICTION_SIGNAL, (union sigval){.sival_int = (int)cause}) == 0)
-        log_warning("task.evicted task=%s mib=%" PRIu64 " files=%" PRIu64 " reason=\"%s\"",
-                    victim.id, victim.size.bytes >> 20, victim.size.files,
-                    eviction_reason((int)cause));
+        log_warning("task.evicted task=%s mib=%" PRIu64 " files=%" PRIu64 " reason=\"%s\"", task_id,
+                    size.bytes >> 20, size.files, eviction_reason((int)cause));
 }
 
 static bool is_larger(const struct statvfs *disk, struct tree_size a, struct tree_size b)
@@ -139,7 +142,7 @@ static void check_task(void *context, const char *task_id)
     size = measure(path);
     cause = eviction_decide(disk, size, limit_bytes, evictor->previous_s);
     if (cause == EVICTION_OVER_LIMIT)
-        evict(evictor->dir, (struct victim){(char *)task_id, size}, cause);
+        eviction_send(evictor->dir, task_id, size, cause);
     if (cause != EVICTION_NONE && is_larger(disk, size, evictor->largest.size)) {
         free(evictor->largest.id);
         evictor->largest =
@@ -162,7 +165,7 @@ static void run_pass(uv_work_t *work)
     if (statvfs(evictor->dir, &evictor->disk) == 0)
         (void)task_dir_each(evictor->dir, check_task, evictor);
     if (evictor->largest.id)
-        evict(evictor->dir, evictor->largest, EVICTION_DISK_FULL);
+        eviction_send(evictor->dir, evictor->largest.id, evictor->largest.size, EVICTION_DISK_FULL);
     free(evictor->largest.id);
     evictor->largest = (struct victim){0};
     evictor->previous_s = began_s;

@@ -21,8 +21,9 @@
 
 enum eviction_cause {
     EVICTION_NONE,
-    EVICTION_OVER_LIMIT, /* The task exceeds its ephemeralStorage. */
-    EVICTION_DISK_FULL,  /* The disk is nearly full, and the task exceeds its share. */
+    EVICTION_OVER_LIMIT,   /* The task exceeds its ephemeralStorage. */
+    EVICTION_DISK_FULL,    /* The disk is nearly full, and the task exceeds its share. */
+    EVICTION_STORE_FAILED, /* The file system of its volumes must be mounted again. */
 };
 
 /* Return whether a task of this size is to be stopped. `limit_bytes` is 0 if it has no limit.
@@ -32,6 +33,10 @@ enum eviction_cause eviction_decide(const struct statvfs *disk, struct tree_size
 
 /* Return the stoppedReason for a cause, or NULL if `cause` is not one. */
 const char *eviction_reason(int cause);
+
+/* Make the supervisor of a task of the worker in `dir` stop it. `size` is only logged. */
+void eviction_send(const char *dir, const char *task_id, struct tree_size size,
+                   enum eviction_cause cause);
 
 /* Watch the tasks of the worker in `dir`, which is copied. */
 struct evictor *evictor_open(uv_loop_t *loop, const char *dir, bool is_fargate);

@@ -32,6 +32,8 @@
 #include "server/worker/supervisor/shim_task.h"
 #include "server/worker/volumes/directories.h"
 #include "server/worker/volumes/file_systems.h"
+#include "server/worker/volumes/rebuild.h"
+#include "server/worker/volumes/volumes.h"
 #include "storage/files/file.h"
 
 enum {
@@ -290,9 +292,11 @@ static int prepare_in_child(const Supervise__Spec *spec)
     scope(text_free) char *error = file_systems_probe(spec);
     scope(text_free) char *problem = NULL;
 
-    if (!error)
+    if (!error) {
+        rebuild_into_store(spec);
         return log_failure("task up", *spec->runtime ? task_up(spec) : directories_prepare(spec)) <
                0;
+    }
     prepared.problem = problem = mem_format("ResourceInitializationError: %s", error);
     log_failure("task up", task_dir_write_prepared(".", &prepared));
     return EXIT_UNREACHABLE;
@@ -322,10 +326,13 @@ static void clean_up(const Supervise__Spec *spec, const char *dir)
 {
     while (*spec->runtime && task_kill(spec) == -EBUSY)
         continue;
-    if (*spec->runtime)
+    if (*spec->runtime) {
         log_failure("end", task_end(spec, dir));
-    else
-        remove_cgroups(spec->task_id, spec->n_cgroups, spec->cgroups);
+        return;
+    }
+    remove_cgroups(spec->task_id, spec->n_cgroups, spec->cgroups);
+    if (spec->definition)
+        log_failure("end", volumes_remove_drafts(spec));
 }
 
 /* Run the task to completion. Takes ownership of `spec`. The task does not run if its first state

@@ -60,10 +60,13 @@ static int stat_parent(const char *path, struct stat *out)
 /* ---- loop devices */
 
 /* Return a descriptor of the device, or -errno. Another process may take a free device first. */
-static int loop_attach(int image, char **out_path)
+static int loop_attach(int image, bool is_direct, char **out_path)
 {
     const struct loop_config config = {
-        .fd = (uint32_t)image, .info = {.lo_flags = LO_FLAGS_AUTOCLEAR, .lo_file_name = LOOP_NAME}};
+        .fd = (uint32_t)image,
+        .block_size = is_direct ? BLOCK_BYTES : 0,
+        .info = {.lo_flags = LO_FLAGS_AUTOCLEAR | (is_direct ? LO_FLAGS_DIRECT_IO : 0),
+                 .lo_file_name = LOOP_NAME}};
     scope(file_close) int control = open(LOOP_CONTROL, O_RDWR | O_CLOEXEC);
 
     for (int i = 0; control >= 0 && i < ATTACH_TRIES; i++) {
@@ -110,14 +113,14 @@ static int loop_reopen(int image, char **out_path)
 /* Two devices for one image would corrupt it. A device holds its open file, and so that file's
  * lock, for exactly as long as it is attached. Return -EBUSY while another process attaches or
  * releases one. */
-static int loop_share(const char *file, char **out_path)
+static int loop_share(const char *file, bool is_direct, char **out_path)
 {
     scope(file_close) int image = open(file, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 
     if (image < 0)
         return err_new(-errno);
     if (flock(image, LOCK_EX | LOCK_NB) == 0)
-        return loop_attach(image, out_path);
+        return loop_attach(image, is_direct, out_path);
     return errno == EWOULDBLOCK ? loop_reopen(image, out_path) : err_new(-errno);
 }
 
@@ -212,7 +215,7 @@ int disk_image_mount_file(const char *file, const char *path, const char *option
 {
     scope(text_free) char *device = NULL;
     scope(file_close) int image = open(file, O_RDWR | O_CLOEXEC);
-    scope(file_close) int loop = image < 0 ? err_new(-errno) : loop_attach(image, &device);
+    scope(file_close) int loop = image < 0 ? err_new(-errno) : loop_attach(image, false, &device);
 
     if (loop < 0)
         return err_up(loop);
@@ -220,15 +223,22 @@ int disk_image_mount_file(const char *file, const char *path, const char *option
     return mount(device, path, "ext4", 0, options) < 0 ? err_new(-errno) : 0;
 }
 
-int disk_image_share_file(const char *file, const char *path, const char *options)
+int disk_image_share_device(const char *file, bool is_direct, char **out_device)
 {
-    scope(text_free) char *device = NULL;
-    scope(file_close) int loop = loop_share(file, &device);
+    int loop = loop_share(file, is_direct, out_device);
 
     for (int i = 0; loop == -EBUSY && i < ATTACH_TRIES; i++) {
         poll(NULL, 0, SHARE_RETRY_MS);
-        loop = loop_share(file, &device);
+        loop = loop_share(file, is_direct, out_device);
     }
+    return loop;
+}
+
+int disk_image_share_file(const char *file, const char *path, const char *options)
+{
+    scope(text_free) char *device = NULL;
+    scope(file_close) int loop = disk_image_share_device(file, false, &device);
+
     if (loop < 0)
         return loop;
     mkdir(path, 0700);

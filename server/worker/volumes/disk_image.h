@@ -29,6 +29,11 @@ int disk_image_mount_file(const char *file, const char *path, const char *option
  * once. All of them have the same file system. Returns 0 or -errno. */
 int disk_image_share_file(const char *file, const char *path, const char *options);
 
+/* Open the one loop device of such an image, which is attached if necessary, and get its path,
+ * which the caller frees. `is_direct` bypasses the page cache where possible. Returns a descriptor
+ * or -errno. */
+int disk_image_share_device(const char *file, bool is_direct, char **out_device);
+
 /* Create and mount the image, and move the files at `path` into it. Return NULL, or an error
  * message that the caller frees; the files are then in the image if that exists, or else where
  * they were. */

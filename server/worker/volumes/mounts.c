@@ -212,6 +212,18 @@ bool mounts_find(const struct mounts *mounts, const char *path, struct mount_inf
     return mount != NULL;
 }
 
+bool mounts_are_within(const struct mounts *mounts, const char *path)
+{
+    struct walk walk = {.mounts = mounts, .at = mem_string("")};
+    bool is_found = false;
+
+    walk_along(&walk, path);
+    for (size_t i = 0; i < mounts->count && !is_found; i++)
+        is_found = is_below(mounts->items[i].point, walk.at);
+    free(walk.at);
+    return is_found;
+}
+
 /* ---- locations */
 
 static bool can_hold_data(const struct walk *walk)

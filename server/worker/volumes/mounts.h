@@ -30,6 +30,9 @@ struct mount_info {
  * `mounts`. Returns false if there is none. */
 bool mounts_find(const struct mounts *mounts, const char *path, struct mount_info *out);
 
+/* Return whether something is mounted at an absolute path or below it, after symlinks. */
+bool mounts_are_within(const struct mounts *mounts, const char *path);
+
 /* Add the locations that an absolute path, which need not exist, gives access to: the path with
  * symlinks resolved ("/srv/db/"), its location on its file system ("8:1/db/"), and that of each
  * mount below it. Adds nothing for a socket, pipe or device. */

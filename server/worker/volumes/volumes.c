@@ -20,13 +20,13 @@
 #include "server/system/program.h"
 #include "server/worker/files/secret_mounts.h"
 #include "server/worker/images/image_view.h"
-#include "server/worker/runtime/tree.h"
 #include "server/worker/supervisor/root.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/host_volumes.h"
 #include "server/worker/volumes/limited_volume.h"
 #include "server/worker/volumes/pool_volume.h"
-#include "server/worker/volumes/sync/local_users.h"
+#include "server/worker/volumes/rebuild.h"
+#include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/task_disk.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
@@ -118,8 +118,15 @@ static char *flush_copy(const char *volume)
     return mem_format("volume %s: %s", volume, strerror(errno));
 }
 
-/* Create a volume under a temporary name and rename it, so that it appears atomically. If another
- * task was faster, its volume is kept. */
+/* If another task was faster, its volume is kept. */
+static char *publish(const char *temp_path, const char *volume)
+{
+    if (renameat2(AT_FDCWD, temp_path, AT_FDCWD, volume, RENAME_NOREPLACE) < 0 && errno != EEXIST)
+        return mem_format("volume %s: %s", volume, strerror(errno));
+    return NULL;
+}
+
+/* Create a volume under a temporary name and rename it, so that it appears atomically. */
 static char *create_volume(const Supervise__Spec *spec, const Supervise__Container *container,
                            const char *path, const char *volume, bool lasts)
 {
@@ -132,10 +139,30 @@ static char *create_volume(const Supervise__Spec *spec, const Supervise__Contain
     problem = copy_from_image(container, path, temp_path);
     if (!problem && lasts)
         problem = flush_copy(temp_path);
-    if (!problem && renameat2(AT_FDCWD, temp_path, AT_FDCWD, volume, RENAME_NOREPLACE) < 0 &&
-        errno != EEXIST)
-        problem = mem_format("volume %s: %s", volume, strerror(errno));
-    return problem;
+    return problem ? problem : publish(temp_path, volume);
+}
+
+/* The same for a shared volume in the store, or outside if that cannot take it. */
+static char *create_stored(const Supervise__Spec *spec, const Supervise__Container *container,
+                           const char *path, const char *volume)
+{
+    scope(text_free) char *temp_path = mem_format("%s.%s", volume, spec->task_id);
+    scope(text_free) char *refusal = snapshot_store_add("../..", NULL, temp_path);
+    scope(text_free) char *files = refusal ? NULL : realpath(temp_path, NULL);
+    scope(file_close) int top = files ? open(files, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    const Supervise__User *user = container->image ? NULL : container->user;
+    char *problem;
+
+    if (refusal) {
+        fprintf(stderr, "volume %s is created outside the store: %s\n", volume, refusal);
+        return create_volume(spec, container, path, volume, true);
+    }
+    if (top < 0 || (user && fchown(top, user->uid, user->gid) < 0))
+        return mem_format("volume %s: %s", volume, strerror(errno));
+    problem = container->image ? copy_from_image(container, path, files) : NULL;
+    if (!problem && syncfs(top) < 0)
+        return mem_format("volume %s: %s", volume, strerror(errno));
+    return problem ? problem : publish(temp_path, volume);
 }
 
 /* A tmpfs is only left partly filled if its task has failed. */
@@ -223,18 +250,23 @@ static char *provide_shared(const Supervise__Spec *spec, const Supervise__Contai
     const char *name = strrchr(path, '/') + 1;
     bool is_known = assignment && text_in_array(name, assignment->existing_volumes,
                                                 assignment->n_existing_volumes);
-    char *problem;
+    const bool is_stored = snapshot_store_has_volume("../..", name);
+    char *problem = is_stored ? snapshot_store_open("../..") : NULL;
 
+    if (problem)
+        return problem;
     if (access(path, F_OK) == 0)
         return is_known ? NULL : make_durable(path);
-    if (is_known)
+    if (is_known || is_stored)
         return mem_format("volume %s: this worker had it, and it is gone (%s): put it back, or see "
                           "`cais volumes show %s`",
                           name, strerror(errno), name);
     if (!volume->docker_volume_configuration->autoprovision)
         return mem_format("volume %s: it does not exist on this worker, and autoprovision is off",
                           volume->name);
-    problem = create_volume(spec, container, point->container_path, path, true);
+    problem = rebuild_wants_store(spec, name)
+                  ? create_stored(spec, container, point->container_path, path)
+                  : create_volume(spec, container, point->container_path, path, true);
     return problem ? problem : make_durable(path);
 }
 
@@ -244,26 +276,6 @@ static char *limited_mount_path(const Ecs__Volume *volume)
     scope(text_free) char *name = mem_format("%s@limited", volume->name);
 
     return path_in(".", name);
-}
-
-/* A task that starts later waits for the lock, and one that has started has a spec by now. */
-static char *impose_limit(const Supervise__Spec *spec, const char *path, uint64_t limit)
-{
-    const char *name = strrchr(path, '/') + 1;
-    scope(file_close) int lock = limited_volume_lock("../..", name, true);
-    scope(text_free) char *draft = mem_format("%s.%s", path, spec->task_id);
-    scope(text_free) char *scratch = path_in(".", ""), *problem = NULL;
-
-    if (lock < 0)
-        problem = mem_string(strerror(-lock));
-    else if (limited_volume_size(path) == limit)
-        return NULL;
-    else if (volume_has_other_limit_here("../..", name, limit))
-        problem = mem_string(
-            "a task without that limit uses it: stop all its tasks, and give them the same limit");
-    else
-        problem = limited_volume_rebuild(path, limit, draft, scratch);
-    return problem ? mem_format("volume %s cannot get its size limit: %s", name, problem) : NULL;
 }
 
 /* If a shared volume has or needs a limit, replace *path with that of its mounted files. A volume
@@ -277,10 +289,10 @@ static char *provide_limited(const Supervise__Spec *spec, const Supervise__Conta
     char *problem = NULL, *files = NULL;
 
     if (limit != 0 && container->image && limited_volume_size(*path) != limit)
-        problem = impose_limit(spec, *path, limit);
+        problem = rebuild_with_limit(spec, *path, limit);
     if (problem)
         return problem;
-    lock = limited_volume_lock("../..", strrchr(*path, '/') + 1, false);
+    lock = limited_volume_lock("../..", strrchr(*path, '/') + 1, VOLUME_LOCK_READ);
     if (limit == 0 && limited_volume_size(*path) == 0)
         return NULL;
     if (!container->image)
@@ -385,22 +397,32 @@ static int unmount(const Supervise__Spec *spec, const Ecs__Volume *volume)
     return err_new(-errno);
 }
 
-int volumes_clean_up(const Supervise__Spec *spec)
+int volumes_remove_drafts(const Supervise__Spec *spec)
 {
     int r = 0;
-
-    for (size_t i = 0; i < spec->definition->n_volumes && r == 0; i++)
-        r = unmount(spec, spec->definition->volumes[i]);
 
     for (size_t i = 0; i < spec->definition->n_volumes && r == 0; i++) {
         scope(text_free) char *name = volumes_stored_name(spec, spec->definition->volumes[i]);
         scope(text_free) char *home = volume_home_of("../..", name);
         scope(text_free) char *temp_path =
             mem_format("%s/volumes/%s.%s", home, name, spec->task_id);
+        scope(text_free) char *problem = snapshot_store_remove("../..", temp_path);
 
-        r = tree_remove(temp_path);
+        if (problem) {
+            fprintf(stderr, "%s\n", problem);
+            r = err_new(-EIO);
+        }
     }
     return err_up(r);
+}
+
+int volumes_clean_up(const Supervise__Spec *spec)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < spec->definition->n_volumes && r == 0; i++)
+        r = unmount(spec, spec->definition->volumes[i]);
+    return err_up(r < 0 ? r : volumes_remove_drafts(spec));
 }
 
 /* ---- mounts */

@@ -5,6 +5,7 @@
  *     with --allow-host-paths   tasks/ID/volumes/NAME, where host_volumes.h mounts it
  *   neither, or scope task      tasks/ID/volumes/NAME, removed with the task; or a tmpfs there
  *   scope shared                DIR/volumes/NAME, which persists
+ *     in the store              the same, which is then a link (store/snapshot_store.h)
  *     with a size limit         tasks/ID/volumes/NAME@limited/data (limited_volume.h)
  *     in the pool               tasks/ID/volumes/NAME, as for efsVolumeConfiguration
  *   configuredAtLaunch          tasks/ID/volumes/NAME/data, on a disk of task_disk.h
@@ -52,6 +53,10 @@ char *volumes_copy(const char *from, const char *to);
  * definition because that has no containers. The caller frees the result. */
 char *volumes_stored_name(const Supervise__Spec *spec, const Ecs__Volume *volume);
 
-/* Unmount the task's tmpfs volumes and disks, and remove partly created shared ones. Call when no
+/* Remove DIR/volumes/NAME.TASK_ID, the shared volumes that the task has partly created or copied.
+ * Returns 0 or -errno. */
+int volumes_remove_drafts(const Supervise__Spec *spec);
+
+/* Unmount the task's tmpfs volumes and disks, and remove its drafts. Call when no
  * process of the task is left. Returns 0 or -errno. */
 int volumes_clean_up(const Supervise__Spec *spec);

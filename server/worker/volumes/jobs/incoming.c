@@ -9,9 +9,9 @@
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
-#include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/limited_volume.h"
 #include "server/worker/volumes/pool_volume.h"
+#include "server/worker/volumes/store/snapshot_store.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -19,11 +19,40 @@
 
 enum { MARK_BYTES = 64 };
 
-char *incoming_path(const struct step *step)
+/* Return the name by which the copy is created and installed. The caller frees the result. */
+static char *entry_path(const struct step *step)
 {
     if (step->pool_path)
         return mem_format("%s/volumes/%s", step->pool_path, step->order->volume);
     return mem_format("%s/data", step->job_path);
+}
+
+static bool is_stored(const struct step *step, const char *path)
+{
+    scope(text_free) char *subvolume = snapshot_store_resolve(step->start->dir, path);
+
+    return subvolume != NULL;
+}
+
+char *incoming_path(const struct step *step)
+{
+    scope(text_free) char *path = entry_path(step);
+    char *subvolume = snapshot_store_resolve(step->start->dir, path);
+
+    return subvolume ? subvolume : steal(path);
+}
+
+char *incoming_make_directory(const struct step *step, const char *path)
+{
+    char *problem = snapshot_store_remove(step->start->dir, path);
+    int r;
+
+    if (problem)
+        return problem;
+    if (step->store_fd > 0 && !step->pool_path)
+        return snapshot_store_add(step->start->dir, NULL, path);
+    r = directory_make(path);
+    return r < 0 ? mem_format("cannot create %s: %s", path, strerror(-r)) : NULL;
 }
 
 /* ---- the files beside the copy */
@@ -66,7 +95,8 @@ static char *check_destination(const struct step *step)
     if (!step->order->in_place)
         return mem_format("%s exists, and is not a known copy: move it away first",
                           step->volume_path);
-    if ((!S_ISDIR(volume.st_mode) && !limited_volume_has_mode(volume.st_mode)) ||
+    if ((!S_ISDIR(volume.st_mode) && !limited_volume_has_mode(volume.st_mode) &&
+         !is_stored(step, step->volume_path)) ||
         volume.st_dev != job.st_dev)
         return mem_format("%s is a symbolic link or a mount point, which cannot be replaced: "
                           "remove it first, or choose another worker",
@@ -76,18 +106,14 @@ static char *check_destination(const struct step *step)
 
 char *incoming_start(const struct step *step)
 {
-    scope(text_free) char *path = incoming_path(step);
+    scope(text_free) char *path = entry_path(step);
     char *problem = step->pool_path ? NULL : check_destination(step);
     char boot_id[MARK_BYTES];
-    int r;
 
+    if (!problem)
+        problem = incoming_make_directory(step, path);
     if (problem)
         return problem;
-    r = tree_remove(path);
-    if (r == 0)
-        r = directory_make(path);
-    if (r < 0)
-        return mem_format("cannot create %s: %s", path, strerror(-r));
     (void)file_read_text(BOOT_ID_PATH, boot_id, sizeof boot_id);
     return write_mark(step, "boot", boot_id);
 }
@@ -103,13 +129,13 @@ char *incoming_check(const struct step *step)
                       "try again");
 }
 
-/* syncfs() reports the errors of all writeback since its descriptor was opened, which for the lock
- * was before the step started. It reports each only once, so the copy is marked as lost. */
+/* syncfs() reports the errors of all writeback since its descriptor was opened, which was before
+ * the step started. It reports each only once, so the copy is marked as lost. */
 char *incoming_flush(const struct step *step)
 {
-    int r = step->pool_path             ? pool_sync_tree(step->pool_path)
-            : syncfs(step->lock_fd) < 0 ? -errno
-                                        : 0;
+    scope(text_free) char *path = entry_path(step);
+    const int fd = is_stored(step, path) ? step->store_fd : step->lock_fd;
+    int r = step->pool_path ? pool_sync_tree(step->pool_path) : syncfs(fd) < 0 ? -errno : 0;
 
     if (r == 0)
         return NULL;
@@ -122,7 +148,8 @@ char *incoming_flush(const struct step *step)
 /* An estimate, until the worker's inventory has the size. */
 static uint64_t tree_bytes(const char *path)
 {
-    FTS *walk = fts_open((char *const[]){(char *)path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    FTS *walk = fts_open((char *const[]){(char *)path, NULL},
+                         FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     uint64_t bytes = 0;
 
     if (!walk)
@@ -141,9 +168,11 @@ static char *prepare(const struct step *step, const char *path)
 
     if (problem || has_mark(step, "installing", inode_of(path, inode)))
         return problem;
-    problem = incoming_check(step);
-    if (!problem)
-        problem = incoming_flush(step);
+    if (!step->order->from_state) { /* A snapshot is on disk from the start. */
+        problem = incoming_check(step);
+        if (!problem)
+            problem = incoming_flush(step);
+    }
     return problem ? problem : write_mark(step, "installing", inode);
 }
 
@@ -168,7 +197,7 @@ static char *put_in_place(const struct step *step, const char *path)
 
 char *incoming_install(const struct step *step, uint64_t *out_size_bytes)
 {
-    scope(text_free) char *path = incoming_path(step);
+    scope(text_free) char *path = entry_path(step);
     char inode[MARK_BYTES];
     char *problem = NULL;
     int r;

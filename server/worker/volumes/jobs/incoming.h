@@ -1,9 +1,10 @@
 /*
  * The copy that a move or restore writes on its target, and its installation as the volume.
  *
- *   JOB/data        the copy
+ *   JOB/data        the copy; on a worker with a store, a link to it (snapshot_store.h)
  *   JOB/boot        the machine's boot id when it was started. After a restart, a file may have the
- *                   right size and time but not its content, so the job fails
+ *                   right size and time but not its content, so the job fails. A copy that
+ *                   was made from a state needs none
  *   JOB/installing  its inode number, written once it is whole on disk
  *
  * A copy in the pool is written at its final path, which nothing uses before the managers' switch.
@@ -14,8 +15,13 @@
 
 #include "server/worker/volumes/jobs/step.h"
 
-/* Return JOB/data, or the path in the pool. The caller frees the result. */
+/* Return the directory of a copy that has been started: JOB/data, its subvolume, or the path in the
+ * pool. The caller frees the result. */
 char *incoming_path(const struct step *step);
+
+/* Replace `path` with an empty directory on the copy's file system, or a link to one in the store.
+ */
+char *incoming_make_directory(const struct step *step, const char *path);
 
 /* Check that the copy could be installed, and start it again as an empty directory. */
 char *incoming_start(const struct step *step);

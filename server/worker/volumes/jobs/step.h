@@ -57,6 +57,7 @@ struct step {
     /* Holds a lock on job_path. Pass it to other programs (program.held_fd), so that the next step
      * waits for them even if this process gets SIGKILL. */
     int lock_fd;
+    int store_fd; /* DIR/store, if the worker has a store for the volume; otherwise not above 0. */
 };
 
 /* Run the step, blocking as needed. It must call step_report() before it returns. */

@@ -1,11 +1,13 @@
 #include "server/worker/volumes/jobs/steps.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
 
 #include "server/base/mem.h"
 #include "server/system/log.h"
 #include "server/system/program_path.h"
+#include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/file_systems.h"
 #include "server/worker/volumes/jobs/archive/archiver.h"
 #include "server/worker/volumes/jobs/backup/backup.h"
@@ -13,6 +15,8 @@
 #include "server/worker/volumes/jobs/move/move.h"
 #include "server/worker/volumes/limited_volume.h"
 #include "server/worker/volumes/pool_volume.h"
+#include "server/worker/volumes/store/snapshot_store.h"
+#include "server/worker/volumes/store/store_image.h"
 #include "storage/files/directory.h"
 
 char *steps_require(const char *program)
@@ -67,7 +71,7 @@ static char *enter_source(struct step *step)
     scope(text_free) char *mount_path = mem_format("%s/source", step->job_path);
     char *problem, *files = NULL;
 
-    (void)limited_volume_lock(step->start->dir, step->order->volume, false);
+    (void)limited_volume_lock(step->start->dir, step->order->volume, VOLUME_LOCK_READ);
     if (limited_volume_size(step->volume_path) == 0)
         return NULL;
     problem = file_systems_isolate_mounts();
@@ -76,6 +80,22 @@ static char *enter_source(struct step *step)
     if (!problem)
         step->source_path = files;
     return problem;
+}
+
+/* Mount the store before the step gets a mount namespace of its own. A store that cannot be opened
+ * only fails the steps whose volume is in it. */
+static char *enter_store(struct step *step)
+{
+    const char *dir = step->start->dir;
+    scope(text_free) char *path = mem_format(STORE_PATH, dir), *problem = NULL;
+    const bool is_needed = snapshot_store_has_volume(dir, step->order->volume);
+
+    if (volume_is_encrypted(step->order->volume) || (!is_needed && !snapshot_store_exists(dir)))
+        return NULL;
+    problem = snapshot_store_open(dir);
+    if (!problem)
+        step->store_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return is_needed ? steal(problem) : NULL;
 }
 
 static void run(const struct step *given)
@@ -88,8 +108,9 @@ static void run(const struct step *given)
     log_setup(STEP_COMMAND, LOG_INFO);
     (void)signal(SIGPIPE, SIG_IGN);
     setenv("LC_ALL", "C", 1); /* Errors of rsync are recognized by their text. */
-    if (*order->target_pool_id ||
-        (*order->source_pool_id && order->step != VOLUME__STEP__STEP_INSTALL))
+    problem = enter_store(&step);
+    if (!problem && (*order->target_pool_id ||
+                     (*order->source_pool_id && order->step != VOLUME__STEP__STEP_INSTALL)))
         problem = enter_pool(&step);
     if (!problem && order->is_source && !*order->source_pool_id &&
         order->step != VOLUME__STEP__STEP_INSTALL)

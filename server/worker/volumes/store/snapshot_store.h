@@ -4,9 +4,11 @@
  *   DIR/volumes/NAME             a symbolic link to ../store/live/ID, for a volume in the store
  *   DIR/store/live/ID            a subvolume with the volume's files
  *   DIR/store/states/NAME/TIME   a state: a read-only snapshot, named by its time in milliseconds
+ *   DIR/volumes/.store.img       the file system, unless DIR/store is on btrfs without it
  *
  * So one rename of the link installs, replaces or removes a volume, and a store that is not mounted
- * never looks like an empty volume.
+ * never looks like an empty volume. A link is on disk before its subvolume is created, and until
+ * after that is deleted, so no crash leaves a subvolume without one.
  *
  * `dir` is the worker's directory. Functions block, and several processes may call them at once.
  * Those that return `char *` and say nothing else return NULL, or an error message for the
@@ -35,6 +37,19 @@ uint64_t snapshot_store_free_bytes(const char *dir);
 bool snapshot_store_has_volume(const char *dir, const char *name);
 
 /* Create a subvolume in `live`, and a link to it at `link_path`, which becomes valid as a volume
- * when it is renamed to DIR/volumes/NAME. The subvolume is a writable snapshot of `origin`, or empty
- * if that is NULL. Deleting the link with the trash (sync/trash.h) deletes the subvolume too. */
+ * when it is renamed to DIR/volumes/NAME. The subvolume is a writable snapshot of `origin`, or
+ * empty if that is NULL. Deleting the link with the trash (sync/trash.h) deletes the subvolume too.
+ */
 char *snapshot_store_add(const char *dir, const char *origin, const char *link_path);
+
+/* Return the subvolume's path if `link_path` is such a link, wherever it is, and otherwise NULL.
+ * The caller frees the result. */
+char *snapshot_store_resolve(const char *dir, const char *link_path);
+
+/* Remove a file or tree, if it exists, and its subvolume if it is such a link. Links within a tree
+ * are not followed, because a task may have written them. */
+char *snapshot_store_remove(const char *dir, const char *path);
+
+/* If `link_path` is a link to a subvolume, add that to the states of the volume `name`, as the
+ * newest. A store that has no space for it is no error. */
+char *snapshot_store_add_last_state(const char *dir, const char *link_path, const char *name);

@@ -1,5 +1,6 @@
 #include "server/worker/volumes/sync/local_users.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "server/base/mem.h"
@@ -12,7 +13,8 @@
 struct search {
     const char *dir;
     const char *volume;
-    uint64_t limit; /* Unless it is 0, tasks with this size limit do not count. */
+    uint64_t limit;          /* Unless it is 0, tasks with this size limit do not count. */
+    const char *own_task_id; /* This task does not count. May be NULL. */
     bool is_used;
 };
 
@@ -28,12 +30,28 @@ static bool is_mounted(const Supervise__Spec *spec, const Ecs__Volume *volume)
     return false;
 }
 
+/* A host path may lead into the volume's directory. */
+static bool is_reached_by_path(const Ecs__Volume *volume, const struct search *search)
+{
+    scope(text_free) char *path = mem_format("%s/volumes/%s", search->dir, search->volume);
+    scope(text_free) char *own = realpath(path, NULL), *prefix = NULL, *named = NULL;
+    scope(text_free) char *target = realpath(volume_directory(volume), NULL);
+
+    if (!own || !target)
+        return false;
+    prefix = mem_format("%s/", own);
+    named = mem_format("%s/", target);
+    return text_starts_with(named, prefix);
+}
+
 static bool spec_uses(const Supervise__Spec *spec, const struct search *search)
 {
     for (size_t i = 0; spec->definition && i < spec->definition->n_volumes; i++) {
         const Ecs__Volume *volume = spec->definition->volumes[i];
         scope(text_free) char *name = NULL;
 
+        if (search->own_task_id && volume_directory(volume) && is_reached_by_path(volume, search))
+            return true;
         if (!volume_is_shared(volume) || !is_mounted(spec, volume) ||
             pool_volume_file_system(spec, volume->name))
             continue;
@@ -65,7 +83,7 @@ static void check_task(void *context, const char *task_id)
     Supervise__Spec *spec;
     int r;
 
-    if (search->is_used || has_stopped(path))
+    if (search->is_used || text_equals(search->own_task_id, task_id) || has_stopped(path))
         return;
     r = task_dir_read_spec(path, &spec);
     search->is_used = r == 0 ? spec_uses(spec, search) : r != TASK_DIR_ABSENT;
@@ -73,14 +91,22 @@ static void check_task(void *context, const char *task_id)
         supervise__spec__free_unpacked(spec, NULL);
 }
 
+static bool finds_user(struct search search)
+{
+    return task_dir_each(search.dir, check_task, &search) < 0 || search.is_used;
+}
+
 bool volume_is_used_here(const char *dir, const char *volume)
 {
-    return volume_has_other_limit_here(dir, volume, 0);
+    return finds_user((struct search){.dir = dir, .volume = volume});
 }
 
 bool volume_has_other_limit_here(const char *dir, const char *volume, uint64_t limit)
 {
-    struct search search = {dir, volume, limit, false};
+    return finds_user((struct search){.dir = dir, .volume = volume, .limit = limit});
+}
 
-    return task_dir_each(dir, check_task, &search) < 0 || search.is_used;
+bool volume_has_other_user_here(const char *dir, const char *volume, const char *task_id)
+{
+    return finds_user((struct search){.dir = dir, .volume = volume, .own_task_id = task_id});
 }

@@ -13,3 +13,6 @@ bool volume_is_used_here(const char *dir, const char *volume);
 
 /* The same, except for tasks that give the volume this size limit. */
 bool volume_has_other_limit_here(const char *dir, const char *volume, uint64_t limit);
+
+/* The same, except for this task. It also counts those that have the volume as a host path. */
+bool volume_has_other_user_here(const char *dir, const char *volume, const char *task_id);

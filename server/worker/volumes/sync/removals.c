@@ -14,17 +14,44 @@
 #include "server/base/text.h"
 #include "server/model/task/volume_name.h"
 #include "server/system/log.h"
+#include "server/worker/runtime/task_dir.h"
 #include "server/worker/volumes/encrypted_disk.h"
+#include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/sync/local_users.h"
 #include "storage/files/directory.h"
-
-#define ASIDE_PREFIX ".removed-"
 
 struct removal {
     char *name;
     char *aside;         /* The path to which it was renamed, or NULL. */
     const char *problem; /* Why it is still in place, a static string; or NULL. */
 };
+
+enum { TASK_ID_CHARS = 32 };
+
+/* Return whether the name is NAME.TASK_ID, and that task has no supervisor to remove it. */
+static bool is_abandoned_draft(const char *dir, const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    scope(text_free) char *task_path = NULL;
+
+    if (*name == '.' || !dot || strlen(dot + 1) != TASK_ID_CHARS ||
+        strspn(dot + 1, "0123456789abcdef") != TASK_ID_CHARS)
+        return false;
+    task_path = task_dir_path(dir, dot + 1);
+    return task_dir_lock_holder(task_path) == 0;
+}
+
+static void discard_draft(struct removals *removals, const char *home, const char *path)
+{
+    scope(text_free) char *aside = NULL;
+    struct stat st;
+
+    if (lstat(path, &st) < 0)
+        return;
+    aside = mem_format("%s/volumes/" TRASH_PREFIX "%llu", home, (unsigned long long)st.st_ino);
+    if (renameat2(AT_FDCWD, path, AT_FDCWD, aside, RENAME_NOREPLACE) == 0)
+        trash_add(removals->trash, aside);
+}
 
 static int resume_in(struct removals *removals, const char *home)
 {
@@ -33,10 +60,12 @@ static int resume_in(struct removals *removals, const char *home)
     int r = directory_open(path, &dir);
 
     for (const char *name; (name = directory_read(dir, &r));) {
-        scope(text_free) char *aside = mem_format("%s/%s", path, name);
+        scope(text_free) char *entry = mem_format("%s/%s", path, name);
 
-        if (text_starts_with(name, ASIDE_PREFIX))
-            trash_add(removals->trash, aside);
+        if (text_starts_with(name, TRASH_PREFIX))
+            trash_add(removals->trash, entry);
+        else if (is_abandoned_draft(removals->dir, name))
+            discard_draft(removals, home, entry);
     }
     return err_up(r);
 }
@@ -54,17 +83,21 @@ static const char *move_aside(struct removals *removals, struct removal *removal
 {
     scope(text_free) char *home = volume_home_of(removals->dir, removal->name);
     scope(text_free) char *path = mem_format("%s/volumes/%s", home, removal->name);
-    scope(text_free) char *aside = NULL;
+    scope(text_free) char *aside = NULL, *new_path = NULL;
+    const bool is_stored = snapshot_store_has_volume(home, removal->name);
     struct stat st;
 
     if (lstat(path, &st) < 0)
         return errno == ENOENT ? NULL : strerror(errno);
-    if (S_ISLNK(st.st_mode))
+    if (S_ISLNK(st.st_mode) && !is_stored)
         return "it is a symbolic link: delete the link and its data by hand";
     if (volume_is_used_here(removals->dir, removal->name))
         return "a task on the worker still uses it";
-    aside = mem_format("%s/volumes/" ASIDE_PREFIX "%llu", home, (unsigned long long)st.st_ino);
-    if (renameat2(AT_FDCWD, path, AT_FDCWD, aside, RENAME_NOREPLACE) < 0)
+    aside = mem_format("%s/volumes/%s%llu", home, is_stored ? TRASH_STORED_PREFIX : TRASH_PREFIX,
+                       (unsigned long long)st.st_ino);
+    new_path = is_stored ? mem_format("%s/%s", aside, removal->name) : mem_string(aside);
+    if ((is_stored && mkdir(aside, 0700) < 0 && errno != EEXIST) ||
+        renameat2(AT_FDCWD, path, AT_FDCWD, new_path, RENAME_NOREPLACE) < 0)
         return errno == EBUSY ? "it is a mount point: unmount it" : strerror(errno);
     log_info("volume.removed volume=%s", removal->name);
     trash_add(removals->trash, aside);

@@ -1,7 +1,7 @@
 /*
  * Removes the volumes that the managers order to be removed.
  *
- * A volume is renamed to DIR/volumes/.removed-INODE and then deleted in the background, so no kill
+ * A volume is renamed (trash.h) and then deleted in the background, so no kill
  * leaves a part of it under its name. An order is acted on only at the moment when it arrives: by a
  * later time, the name could belong to a new volume.
  */
@@ -21,7 +21,8 @@ struct removals {
     size_t count;
 };
 
-/* Queue the deletions that an earlier agent did not finish. */
+/* Queue the deletions that an earlier agent did not finish, and those of drafts (rebuild.h) whose
+ * tasks were lost with the machine's power. */
 int removals_resume(struct removals *removals);
 
 /* Act on the newest list of orders. Returns true if a volume is still in place, so that the orders

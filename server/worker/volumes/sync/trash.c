@@ -8,9 +8,11 @@
 
 #include "server/base/list.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/system/log.h"
 #include "server/system/spawn.h"
 #include "server/worker/runtime/tree.h"
+#include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/sync/chore.h"
 #include "storage/files/directory.h"
 
@@ -137,24 +139,68 @@ uint64_t trash_due_ms(const struct trash *trash)
     return due_ms;
 }
 
-static bool is_in_volumes(const char *path)
+/* ---- the process */
+
+/* Return the last "/volumes/." in an absolute path, or NULL. */
+static const char *find_volumes(const char *path)
 {
-    return *path == '/' && strstr(path, "/volumes/.") != NULL;
+    const char *last = NULL;
+
+    for (const char *at = path; *path == '/' && (at = strstr(at, "/volumes/.")); at++)
+        last = at;
+    return last;
+}
+
+static char *remove_subvolumes(const char *dir, const char *path, bool keeps_states)
+{
+    scope(directory_close) DIR *links = NULL;
+    char *problem = NULL;
+    int r = directory_open(path, &links);
+
+    for (const char *name; !problem && (name = directory_read(links, &r));) {
+        scope(text_free) char *link = mem_format("%s/%s", path, name);
+        scope(text_free) char *subvolume = snapshot_store_resolve(dir, link);
+
+        if (subvolume && keeps_states)
+            problem = snapshot_store_add_last_state(dir, link, name);
+        if (subvolume && !problem)
+            problem = snapshot_store_remove(dir, link);
+    }
+    return r < 0 && !problem ? mem_string(strerror(-r)) : problem;
+}
+
+/* Return NULL, or an error message that the caller frees. */
+static char *purge(const char *path, const char *volumes)
+{
+    scope(text_free) char *dir = mem_format("%.*s", (int)(volumes - path), path);
+    scope(text_free) char *subvolume = snapshot_store_resolve(dir, path);
+    const bool is_stored = text_starts_with(volumes, "/volumes/" TRASH_STORED_PREFIX);
+    char *problem = NULL;
+    /* A power failure must not bring a part of the tree back under its former name. */
+    int r = directory_sync_parent(path);
+
+    if (r == 0 && (is_stored || text_starts_with(volumes, "/volumes/.jobs/")))
+        problem = remove_subvolumes(dir, path, is_stored);
+    else if (r == 0 && subvolume)
+        problem = snapshot_store_remove(dir, path);
+    if (r == 0 && !problem)
+        r = tree_remove(path);
+    if (r == 0)
+        return problem;
+    return mem_string(r == -EBUSY ? "a file system is mounted in it: unmount that" : strerror(-r));
 }
 
 int trash_main(int argc, char **argv)
 {
-    int r;
+    const char *volumes = argc == 2 ? find_volumes(argv[1]) : NULL;
+    scope(text_free) char *problem = NULL;
 
-    if (argc != 2 || !is_in_volumes(argv[1])) {
+    if (!volumes) {
         fputs("cais " TRASH_COMMAND ": this command is for a worker's internal use\n", stderr);
         return EXIT_FAILURE;
     }
-    /* A power failure must not bring a part of the tree back under its former name. */
-    r = directory_sync_parent(argv[1]);
-    if (r == 0)
-        r = tree_remove(argv[1]);
-    if (r < 0)
-        puts(r == -EBUSY ? "a file system is mounted in it: unmount that" : strerror(-r));
-    return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+    problem = purge(argv[1], volumes);
+    if (problem)
+        puts(problem);
+    return problem ? EXIT_FAILURE : EXIT_SUCCESS;
 }

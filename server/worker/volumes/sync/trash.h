@@ -9,6 +9,13 @@
 
 #define TRASH_COMMAND "volume-purge"
 
+/* The names in DIR/volumes of what is to be deleted, before an inode number. The first is a volume
+ * or a draft. The second is a directory with the link of a volume in the store, under the volume's
+ * name, which gets a last state. The subvolumes of all these links, and of those in a job's
+ * directory, are deleted with them. */
+#define TRASH_PREFIX        ".removed-"
+#define TRASH_STORED_PREFIX TRASH_PREFIX "stored-"
+
 struct trash;
 
 struct trash *trash_new(void);

@@ -7,14 +7,18 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/base/timestamp.h"
-#include "server/worker/runtime/tree.h"
+#include "server/system/program.h"
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/backup/restic.h"
 #include "server/worker/volumes/jobs/incoming.h"
+#include "server/worker/volumes/jobs/steps.h"
+#include "server/worker/volumes/limited_volume.h"
+#include "server/worker/volumes/store/snapshot_store.h"
 #include "storage/files/directory.h"
 
 /* restic lists the oldest first. The caller frees *out_snapshot. */
@@ -42,8 +46,20 @@ static char *find_snapshot(struct restic *restic, char **out_snapshot, int64_t *
     return NULL;
 }
 
+/* A directory cannot be renamed to a subvolume, but its files can share their blocks with copies
+ * there. */
+static char *clone_directory(const char *path, const char *subvolume)
+{
+    const char *const argv[] = {"cp", "-aT", "--reflink=auto", path, subvolume, NULL};
+    const struct program program = {.argv = argv, .timeout_ms = STEP_NO_TIMEOUT_MS};
+    char *problem = NULL;
+    int r = program_run(&program, NULL, &problem);
+
+    return r < 0 && !problem ? mem_format("cp: %s", strerror(-r)) : problem;
+}
+
 /* Make the only directory in `tree` the incoming copy. */
-static char *adopt_directory(const struct step *step, const char *tree)
+static char *adopt_directory(const struct step *step, const char *tree, bool is_stored)
 {
     scope(directory_close) DIR *dir = NULL;
     scope(text_free) char *incoming = incoming_path(step);
@@ -55,6 +71,9 @@ static char *adopt_directory(const struct step *step, const char *tree)
     path = name ? mem_format("%s/%s", tree, name) : NULL;
     if (!path || directory_read(dir, &r) || lstat(path, &st) < 0 || !S_ISDIR(st.st_mode))
         return mem_string("the snapshot does not consist of one directory");
+    (void)removexattr(path, LIMITED_VOLUME_ATTRIBUTE); /* Only a worker may set it. */
+    if (is_stored)
+        return clone_directory(path, incoming);
     if (renameat(AT_FDCWD, path, AT_FDCWD, incoming) < 0)
         return mem_format("cannot rename %s: %s", path, strerror(errno));
     return NULL;
@@ -65,13 +84,15 @@ char *volume_backup_extract(struct restic *restic, const char *snapshot)
     const struct step *step = restic->step;
     scope(text_free) char *tree =
         mem_format("%s/snapshot", step->pool_path ? step->pool_path : step->job_path);
-    int r = tree_remove(tree);
+    char *problem = incoming_make_directory(step, tree);
+    scope(text_free) char *subvolume = snapshot_store_resolve(step->start->dir, tree);
+    const char *target = subvolume ? subvolume : tree;
 
-    if (r < 0)
-        return mem_format("cannot delete %s: %s", tree, strerror(-r));
-    if (RESTIC_RUN(restic, "restore", "--no-lock", "--target", tree, snapshot) != 0)
+    if (problem)
+        return problem;
+    if (RESTIC_RUN(restic, "restore", "--no-lock", "--target", target, snapshot) != 0)
         return steal(restic->problem);
-    return adopt_directory(step, tree);
+    return adopt_directory(step, target, subvolume != NULL);
 }
 
 char *volume_backup_restore(const struct step *step, char **out_snapshot, uint64_t *out_time_ms)

@@ -199,9 +199,9 @@ static char *send_to(const struct step *step, const char *transport, const char 
 /* The flush after COPY leaves little to write while the tasks are stopped. */
 char *move_locally(const struct step *step)
 {
-    scope(text_free) char *destination = incoming_path(step);
     const bool is_first = step->order->step == VOLUME__STEP__STEP_COPY;
     char *problem = is_first ? incoming_start(step) : incoming_check(step);
+    scope(text_free) char *destination = incoming_path(step);
 
     if (!problem)
         problem = send_to(step, "--whole-file", destination);

@@ -1,0 +1,26 @@
+/*
+ * Gives a shared volume another form: into the store (store/snapshot_store.h), into an image with
+ * a size limit (limited_volume.h), or both. The files are copied to a draft, which is synced and
+ * then exchanged with the volume atomically. So the volume is whole whenever this is interrupted.
+ *
+ * Call these in the directory of the task that is starting, before its containers use the volume.
+ * They block for as long as the copy takes. volumes_remove_drafts() removes what is left.
+ */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/supervise.pb-c.h"
+
+/* Return whether the task's volume with this stored name belongs in the store, and the worker can
+ * have one. */
+bool rebuild_wants_store(const Supervise__Spec *spec, const char *name);
+
+/* Move the task's existing volumes into the store, if they belong there. One that is in use or
+ * cannot be moved stays as it is, and the reason is written to standard error. */
+void rebuild_into_store(const Supervise__Spec *spec);
+
+/* Give the volume at `path` this size limit. Return NULL, or an error message that the caller
+ * frees; the volume is then as before. */
+char *rebuild_with_limit(const Supervise__Spec *spec, const char *path, uint64_t limit_bytes);
