@@ -30,6 +30,7 @@
 #include "server/worker/supervisor/shim.h"
 #include "server/worker/volumes/jobs/move/move.h"
 #include "server/worker/volumes/jobs/steps.h"
+#include "server/worker/volumes/standby/service.h"
 #include "server/worker/volumes/sync/erasure.h"
 #include "server/worker/volumes/sync/trash.h"
 #include "server/worker/worker_main.h"
@@ -92,6 +93,7 @@ static const struct cli_command commands[] = {
     {PREFETCH_COMMAND, NULL, NULL, prefetch_job_main},
     {STEP_COMMAND, NULL, NULL, steps_main},
     {MOVE_LINK_COMMAND, NULL, NULL, move_link_main},
+    {STANDBY_COMMAND, NULL, NULL, standby_service_main},
     {TRASH_COMMAND, NULL, NULL, trash_main},
     {ERASURE_COMMAND, NULL, NULL, erasure_main},
     {"version", "[--check]", "print the version; compare it with the cluster's", version_main},

@@ -39,7 +39,7 @@ WITH_SLOW_TESTS = {"E2E_SLOW": "1"}
 # The slowest of ctest's tests, which the second tier runs. They take nearly half of its time.
 SLOW_UNITS = (r"^(unit\.(requests|access_operations|sim_deletion|sim_year|images|core_workers|core_space|core_return|disk_key|snapshot|filter"
               r"|balancer_(connections|silence|lines|rules|node)|deletion|purge|network_reach|state_changes|(apply|place|raft_node)_random"
-              r"|task_layout|sns_outbox|worker_store|alarm_parents|api_certificate|image_unpack|access_delegation)"
+              r"|standby_rounds|task_layout|sns_outbox|worker_store|alarm_parents|api_certificate|image_unpack|access_delegation)"
               r"|sim\.(replication|transfer_under_load)|filter\.model|policy\.reference)$")
 WAITING_BENCHMARK = "stateful"  # It waits a minute for leases to expire.
 

@@ -29,7 +29,7 @@ FORKS = (
     "server/worker/network/connect/connect_proxy.c", "server/worker/oci/pause_process.c", "server/worker/remote/exec_process.c",
     "server/worker/remote/control_client.c",
     "server/worker/supervisor/", "server/worker/users/task_users_check.c", "server/worker/volumes/file_systems.c",
-    "server/worker/volumes/jobs/step.c", "tests/",
+    "server/worker/volumes/jobs/step.c", "server/worker/volumes/standby/children.c", "tests/",
 )
 # These read other bases than ten, or have a syntax of their own.
 STRTOULS = (

@@ -51,7 +51,7 @@ static void set_up(void)
     argv[2] = RECEIVE SEND_PORT;
     runner = step_runner_new(&(struct step_runner_config){scratch, "127.0.0.1", NULL, "/bin/sh",
                                                           argv, count_start, is_in_use, discard,
-                                                          NULL, ROUND_MS});
+                                                          NULL, ROUND_MS, NULL});
 }
 
 static void tear_down(void)

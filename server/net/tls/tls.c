@@ -34,7 +34,8 @@ struct tls {
     bool is_rpc;                               /* As in tls_accept(). */
     uint64_t expected_id;                      /* 0 for any. */
     bool is_move;                              /* The only protocol is TLS_MOVE. */
-    char expected_key[IDENTITY_KEY_CHARS + 1]; /* With is_move. */
+    char expected_key[IDENTITY_KEY_CHARS + 1]; /* With expects_key. */
+    bool expects_key;
     bool has_pin;
     uint8_t pin[IDENTITY_DIGEST_BYTES];
     bool is_open;
@@ -110,7 +111,7 @@ static bool is_peer_acceptable(struct tls *tls, const struct identity *peer)
     else if (tls->expected_id != 0 && peer->id != tls->expected_id)
         set_reason(tls, "the certificate is for node %016llx, not %016llx",
                    (unsigned long long)peer->id, (unsigned long long)tls->expected_id);
-    else if (tls->is_move && strcmp(peer->key, tls->expected_key) != 0)
+    else if (tls->expects_key && strcmp(peer->key, tls->expected_key) != 0)
         set_reason(tls, "the certificate is for another worker, %s", peer->worker_id);
     else if (tls->protocol == TLS_NONE)
         set_reason(tls, "no protocol was agreed on");
@@ -491,7 +492,8 @@ struct tls *tls_accept(struct tls_identity *identity, bool is_rpc)
 static struct tls *expect_worker(struct tls *tls, const char *peer_key)
 {
     tls->is_move = true;
-    snprintf(tls->expected_key, sizeof tls->expected_key, "%s", peer_key);
+    tls->expects_key = peer_key != NULL;
+    snprintf(tls->expected_key, sizeof tls->expected_key, "%s", peer_key ? peer_key : "");
     return tls;
 }
 

@@ -108,7 +108,8 @@ struct tls *tls_accept(struct tls_identity *identity, bool is_rpc);
 void tls_free(struct tls *tls); /* Accepts NULL. */
 
 /* Start a connection of TLS_MOVE. The other end must be the worker of this cluster whose key is
- * `peer_key` (as in struct identity), which is copied. The caller frees the result. */
+ * `peer_key` (as in struct identity), which is copied. With NULL, it may be any worker. The caller
+ * frees the result. */
 struct tls *tls_dial_worker(struct tls_identity *identity, const char *peer_key);
 struct tls *tls_accept_worker(struct tls_identity *identity, const char *peer_key);
 

@@ -195,10 +195,16 @@ static char *put_in_place(const struct step *step, const char *path)
     return r < 0 ? mem_format("cannot rename %s: %s", path, strerror(-r)) : problem;
 }
 
+bool incoming_is_installed(const struct step *step)
+{
+    char inode[MARK_BYTES];
+
+    return has_mark(step, "installing", inode_of(step->volume_path, inode));
+}
+
 char *incoming_install(const struct step *step, uint64_t *out_size_bytes)
 {
     scope(text_free) char *path = entry_path(step);
-    char inode[MARK_BYTES];
     char *problem = NULL;
     int r;
 
@@ -206,7 +212,7 @@ char *incoming_install(const struct step *step, uint64_t *out_size_bytes)
         problem = incoming_check(step);
         return problem ? problem : incoming_flush(step);
     }
-    if (!has_mark(step, "installing", inode_of(step->volume_path, inode)))
+    if (!incoming_is_installed(step))
         problem = put_in_place(step, path);
     if (problem)
         return problem;

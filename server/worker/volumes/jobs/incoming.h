@@ -32,6 +32,9 @@ char *incoming_check(const struct step *step);
 /* Write the copy to disk. */
 char *incoming_flush(const struct step *step);
 
+/* Return whether the copy has the volume's name already. */
+bool incoming_is_installed(const struct step *step);
+
 /* Flush the copy and give it the volume's name, atomically. A directory that it replaces becomes
  * JOB/data. May be repeated after a crash at any point. On failure the volume is as before. */
 char *incoming_install(const struct step *step, uint64_t *out_size_bytes);

@@ -25,6 +25,7 @@
 #include "server/worker/supervisor/process.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/jobs/job_dir.h"
+#include "server/worker/volumes/standby/freeze.h"
 
 enum {
     AGENT_FD = STDIN_FILENO,
@@ -61,6 +62,7 @@ void step_report(const Volume__StepResult *result)
     sent.snapshot_ms = result->snapshot_ms;
     sent.mark = mark;
     sent.label = label;
+    sent.state_ms = result->state_ms;
     sent.port = result->port;
     sent.size_bytes = result->size_bytes;
     (void)send(AGENT_FD, message, volume__step_result__pack(&sent, message), MSG_NOSIGNAL);
@@ -156,6 +158,7 @@ static void supervise(const Volume__StepStart *start, step_function *run)
     else
         wait_for_end(child_fd);
     process_kill_descendants();
+    freeze_sweep(start->dir); /* The step may have been killed in a round. */
 }
 
 int step_main(int argc, char **argv, step_function *run)

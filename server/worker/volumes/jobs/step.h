@@ -13,6 +13,8 @@
  *   archive           STEP_COPY, again and again
  *   move, restore     STEP_INSTALL, on the target
  *
+ * With order->from_state there is no STEP_LISTEN, and a restore has no STEP_COPY.
+ *
  * FINISH and INSTALL start only when no task on this worker uses the volume. A step is repeated if
  * the agent restarts before its result is stored, so it may find its own work partly or fully done.
  *
@@ -30,7 +32,8 @@
 
 #include "proto/volume_step.pb-c.h"
 
-#define STEP_COMMAND "volume-step"
+#define STEP_COMMAND      "volume-step"
+#define STEP_SOURCE_MOUNT "%s/source" /* Of job_path: where a volume with a size limit is read. */
 
 enum {
     STEP_START_BYTES = 160 << 10,

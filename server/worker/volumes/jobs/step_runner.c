@@ -20,6 +20,7 @@
 #include "server/worker/volumes/jobs/job_dir.h"
 #include "server/worker/volumes/jobs/step.h"
 #include "server/worker/volumes/pool_volume.h"
+#include "server/worker/volumes/standby/standbys.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -72,6 +73,8 @@ static Volume__Step part_of(const Volume__Order *order)
         return order->step == COPY || order->step == FINISH ? order->step : NOTHING;
     if (order->step == INSTALL)
         return INSTALL;
+    if (order->from_state)
+        return NOTHING;
     if (is_move)
         return LISTEN;
     return order->step == COPY ? COPY : NOTHING;
@@ -190,6 +193,8 @@ static int send_start(const struct step_runner *runner, const struct job *job, i
     start.dir = (char *)config->dir;
     start.address = (char *)config->address;
     start.pool = pool_of_worker(config->file_systems);
+    if (order.from_state)
+        start.standby = (Volume__StandbyOrder *)standbys_find(config->standbys, order.volume);
     start.credentials = config->credentials(config->context);
     volume__step_start__pack(&start,
                              buffer_extend(&packed, volume__step_start__get_packed_size(&start)));
@@ -226,10 +231,13 @@ static int spawn_step(const struct step_runner *runner, struct job *job, int loc
     return err_up(r);
 }
 
-static bool must_wait_for_tasks(const struct step_runner *runner, const struct job *job)
+/* The volumes of a group must all find the same newest state, so no round may commit any more. */
+static bool must_wait(const struct step_runner *runner, const struct job *job)
 {
     Volume__Step part = part_of(job->order);
 
+    if (part == INSTALL && job->order->from_state && !standbys_is_settled(runner->config.standbys))
+        return true;
     return (part == FINISH || part == INSTALL) &&
            runner->config.is_in_use(runner->config.context, job->order->volume);
 }
@@ -242,7 +250,7 @@ static void try_to_start(const struct step_runner *runner, struct job *job)
     scope(file_close) int lock_fd = -1;
     int r;
 
-    if (must_wait_for_tasks(runner, job))
+    if (must_wait(runner, job))
         return;
     problem = volume_home_provide(runner->config.dir, job->order->volume);
     r = problem ? -ENOKEY : directory_make(path);

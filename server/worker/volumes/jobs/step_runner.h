@@ -14,6 +14,7 @@
 #include "proto/volume.pb-c.h"
 
 struct file_system_settings;
+struct standbys;
 struct step_runner;
 
 /* The strings and arrays are borrowed until step_runner_free(). */
@@ -31,7 +32,8 @@ struct step_runner_config {
     /* Delete the directory of a job that has ended. Called again for one that still exists. */
     void (*discard)(void *context, const char *path);
     void *context;
-    uint64_t round_ms; /* From the start of an archive's step to its next start. */
+    uint64_t round_ms;               /* From the start of an archive's step to its next start. */
+    const struct standbys *standbys; /* For jobs with from_state. May be NULL without such. */
 };
 
 struct step_runner *step_runner_new(const struct step_runner_config *config);

@@ -15,6 +15,7 @@
 #include "server/worker/volumes/jobs/move/move.h"
 #include "server/worker/volumes/limited_volume.h"
 #include "server/worker/volumes/pool_volume.h"
+#include "server/worker/volumes/standby/state_steps.h"
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/store/store_image.h"
 #include "storage/files/directory.h"
@@ -30,6 +31,10 @@ static char *perform(const struct step *step, Volume__StepResult *result)
 {
     const Volume__Order *order = step->order;
 
+    if (order->from_state && order->step == VOLUME__STEP__STEP_INSTALL)
+        return state_step_install(step, result);
+    if (order->from_state)
+        return state_step_send(step, &result->state_ms);
     if (order->step == VOLUME__STEP__STEP_INSTALL)
         return incoming_install(step, &result->size_bytes);
     if (step_is_local_move(order))
@@ -68,7 +73,7 @@ static char *enter_pool(struct step *step)
  * image. Without the lock, as on a full disk, nothing can rebuild it either. */
 static char *enter_source(struct step *step)
 {
-    scope(text_free) char *mount_path = mem_format("%s/source", step->job_path);
+    scope(text_free) char *mount_path = mem_format(STEP_SOURCE_MOUNT, step->job_path);
     char *problem, *files = NULL;
 
     (void)limited_volume_lock(step->start->dir, step->order->volume, VOLUME_LOCK_READ);

@@ -249,38 +249,3 @@ char *snapshot_store_remove(const char *dir, const char *path)
 
     return problem ? problem : failure(path, tree_remove(path));
 }
-
-/* ---- the last state */
-
-/* The clock may have been set back, or be behind that of a worker which sent states. */
-static int next_state_ms(const char *states_path, uint64_t *out)
-{
-    scope(directory_close) DIR *states = NULL;
-    int r = directory_open(states_path, &states);
-    uint64_t next_ms = clock_wall_ms(), state_ms;
-
-    for (const char *name; (name = directory_read(states, &r));)
-        if (number_parse(name, 0, INT64_MAX, &state_ms))
-            next_ms = MAX(next_ms, state_ms + 1);
-    *out = next_ms;
-    return r;
-}
-
-char *snapshot_store_add_last_state(const char *dir, const char *link_path, const char *name)
-{
-    scope(text_free) char *origin = snapshot_store_resolve(dir, link_path), *path = NULL;
-    scope(text_free) char *states = mem_format(SNAPSHOT_STORE_STATES "/%s", dir, name);
-    char *problem = origin ? snapshot_store_open(dir) : NULL;
-    uint64_t state_ms = 0;
-    int r;
-
-    if (!origin || problem || (access(origin, F_OK) < 0 && errno == ENOENT))
-        return problem;
-    r = directory_make(states);
-    if (r == 0)
-        r = next_state_ms(states, &state_ms);
-    path = mem_format("%s/%" PRIu64, states, state_ms);
-    if (r == 0)
-        r = subvolume_snapshot(origin, path, true);
-    return r == -ENOSPC ? NULL : failure(path, r);
-}

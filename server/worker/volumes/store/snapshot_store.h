@@ -49,7 +49,3 @@ char *snapshot_store_resolve(const char *dir, const char *link_path);
 /* Remove a file or tree, if it exists, and its subvolume if it is such a link. Links within a tree
  * are not followed, because a task may have written them. */
 char *snapshot_store_remove(const char *dir, const char *path);
-
-/* If `link_path` is a link to a subvolume, add that to the states of the volume `name`, as the
- * newest. A store that has no space for it is no error. */
-char *snapshot_store_add_last_state(const char *dir, const char *link_path, const char *name);

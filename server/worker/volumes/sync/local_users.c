@@ -110,3 +110,38 @@ bool volume_has_other_user_here(const char *dir, const char *volume, const char 
 {
     return finds_user((struct search){.dir = dir, .volume = volume, .own_task_id = task_id});
 }
+
+struct visit {
+    const char *dir;
+    char *const *volumes;
+    size_t count;
+    void (*each)(void *context, const Supervise__Spec *spec);
+    void *context;
+    bool is_complete;
+};
+
+static void visit_task(void *context, const char *task_id)
+{
+    struct visit *visit = context;
+    scope(text_free) char *path = task_dir_path(visit->dir, task_id);
+    Supervise__Spec *spec = NULL;
+    int r = has_stopped(path) ? TASK_DIR_ABSENT : task_dir_read_spec(path, &spec);
+    bool is_user = false;
+
+    visit->is_complete &= r == 0 || r == TASK_DIR_ABSENT;
+    if (r != 0)
+        return;
+    for (size_t i = 0; i < visit->count && !is_user; i++)
+        is_user = spec_uses(spec, &(struct search){.volume = visit->volumes[i]});
+    if (is_user)
+        visit->each(visit->context, spec);
+    supervise__spec__free_unpacked(spec, NULL);
+}
+
+bool volume_each_user(const char *dir, char *const *volumes, size_t count,
+                      void (*each)(void *context, const Supervise__Spec *spec), void *context)
+{
+    struct visit visit = {dir, volumes, count, each, context, true};
+
+    return task_dir_each(dir, visit_task, &visit) == 0 && visit.is_complete;
+}

@@ -12,6 +12,7 @@
 #include "server/system/log.h"
 #include "server/system/spawn.h"
 #include "server/worker/runtime/tree.h"
+#include "server/worker/volumes/standby/states.h"
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/sync/chore.h"
 #include "storage/files/directory.h"
@@ -151,6 +152,19 @@ static const char *find_volumes(const char *path)
     return last;
 }
 
+/* Deleting a volume must work on a full disk, so it then leaves no state. */
+static char *keep_last_state(const char *dir, const char *name, const char *subvolume)
+{
+    char *problem = snapshot_store_open(dir);
+
+    if (problem || (access(subvolume, F_OK) < 0 && errno == ENOENT))
+        return problem;
+    problem = states_keep_present(dir, name, subvolume);
+    if (problem && text_ends_with(problem, strerror(ENOSPC)))
+        free(steal(problem));
+    return problem;
+}
+
 static char *remove_subvolumes(const char *dir, const char *path, bool keeps_states)
 {
     scope(directory_close) DIR *links = NULL;
@@ -162,7 +176,7 @@ static char *remove_subvolumes(const char *dir, const char *path, bool keeps_sta
         scope(text_free) char *subvolume = snapshot_store_resolve(dir, link);
 
         if (subvolume && keeps_states)
-            problem = snapshot_store_add_last_state(dir, link, name);
+            problem = keep_last_state(dir, name, subvolume);
         if (subvolume && !problem)
             problem = snapshot_store_remove(dir, link);
     }

@@ -12,6 +12,7 @@
 #include "server/worker/session/watch_client.h"
 #include "server/worker/volumes/jobs/step.h"
 #include "server/worker/volumes/jobs/step_runner.h"
+#include "server/worker/volumes/standby/standbys.h"
 #include "server/worker/volumes/sync/erasure.h"
 #include "server/worker/volumes/sync/listing.h"
 #include "server/worker/volumes/sync/local_users.h"
@@ -29,6 +30,7 @@ struct volume_sync {
     struct volume_sync_config config;
     struct watch_client *watch;
     struct step_runner *runner;
+    struct standbys *standbys;
     struct trash *trash;
     struct listing listing;
     struct removals removals;
@@ -94,6 +96,7 @@ static Volume__Inventory *take_inventory(struct volume_sync *sync)
         inventory->directories[inventory->n_directories++] = entry;
     }
     removals_report(&sync->removals, inventory);
+    standbys_describe(sync->standbys, inventory);
     return inventory;
 }
 
@@ -114,9 +117,10 @@ static void call_manager(struct volume_sync *sync, bool is_pending)
         sync->is_held_back = sync->settled_index != sync->index;
     }
     step_runner_report(sync->runner, request);
+    standbys_report(sync->standbys, request);
     erasure_report(&sync->erasure, request);
-    sync->call_reports =
-        request->inventory || request->n_results > 0 || *request->erased_file_system;
+    sync->call_reports = request->inventory || request->n_results > 0 || request->n_rounds > 0 ||
+                         *request->erased_file_system;
     if (is_pending && !sync->call_reports)
         return;
     request->worker_id = mem_string(sync->config.identity->worker_id);
@@ -133,6 +137,7 @@ static void execute(struct volume_sync *sync, const Volume__SyncResponse *respon
     bool is_blocked = removals_execute(&sync->removals, response->removals, response->n_removals);
 
     sync->retry_at_ms = is_blocked ? clock_steady_ms() + REMOVAL_RETRY_MS : UINT64_MAX;
+    standbys_execute(sync->standbys, response);
     step_runner_set_orders(sync->runner, response->orders, response->n_orders);
     erasure_execute(&sync->erasure, response);
 }
@@ -152,6 +157,7 @@ static bool on_result(void *context, struct watch_result *result)
         return false;
     if (response->stored) {
         step_runner_acknowledge(sync->runner);
+        standbys_acknowledge(sync->standbys);
         if (sync->sent)
             sync->stored = steal(sync->sent);
     }
@@ -173,8 +179,12 @@ static void request_report(struct volume_sync *sync)
 
 static void poll_parts(struct volume_sync *sync, uint64_t now_ms)
 {
+    bool has_deleted = trash_poll(sync->trash, now_ms);
+
+    if (has_deleted) /* A volume, or a job that has installed one, may have left a state. */
+        standbys_refresh(sync->standbys);
+    sync->wants_check |= has_deleted;
     sync->wants_check |= step_runner_poll(sync->runner, sync->is_registered && sync->is_current);
-    sync->wants_check |= trash_poll(sync->trash, now_ms);
     sync->wants_check |= listing_poll(&sync->listing, now_ms);
     sync->wants_check |= erasure_poll(&sync->erasure);
     if (step_runner_is_settled(sync->runner))
@@ -253,6 +263,14 @@ static void discard(void *context, const char *path)
     trash_add(((struct volume_sync *)context)->trash, path);
 }
 
+static void on_standby_news(void *context)
+{
+    struct volume_sync *sync = context;
+
+    sync->wants_check = true;
+    watch_client_wake(sync->watch, 0);
+}
+
 struct volume_sync *volume_sync_open(uv_loop_t *loop, const struct volume_sync_config *config)
 {
     static const char *const step_argv[] = {"cais", STEP_COMMAND, NULL};
@@ -266,19 +284,25 @@ struct volume_sync *volume_sync_open(uv_loop_t *loop, const struct volume_sync_c
                                               .on_result = on_result,
                                               .on_wake = tick,
                                               .context = sync};
-    const struct step_runner_config runner = {.dir = config->dir,
-                                              .address = config->identity->address,
-                                              .file_systems = config->file_systems,
-                                              .path = SPAWN_SELF,
-                                              .argv = step_argv,
-                                              .credentials = read_credentials,
-                                              .is_in_use = is_in_use,
-                                              .discard = discard,
-                                              .context = sync,
-                                              .round_ms = LIMIT_ARCHIVE_ROUND_MS};
+    const struct standbys_config standbys = {.dir = config->dir,
+                                             .address = config->identity->address,
+                                             .credentials = read_credentials,
+                                             .on_news = on_standby_news,
+                                             .context = sync};
+    struct step_runner_config runner = {.dir = config->dir,
+                                        .address = config->identity->address,
+                                        .file_systems = config->file_systems,
+                                        .path = SPAWN_SELF,
+                                        .argv = step_argv,
+                                        .credentials = read_credentials,
+                                        .is_in_use = is_in_use,
+                                        .discard = discard,
+                                        .context = sync,
+                                        .round_ms = LIMIT_ARCHIVE_ROUND_MS};
 
     sync->config = *config;
     sync->watch = watch_client_open(loop, &watch);
+    runner.standbys = sync->standbys = standbys_open(loop, &standbys);
     sync->runner = step_runner_new(&runner);
     sync->trash = trash_new();
     sync->listing = (struct listing){.dir = config->dir};
@@ -295,6 +319,7 @@ void volume_sync_close(struct volume_sync *sync)
         return;
     watch_client_close(sync->watch);
     step_runner_free(sync->runner);
+    standbys_close(sync->standbys);
     removals_fini(&sync->removals);
     chore_fini(&sync->erasure.chore);
     trash_free(sync->trash);

@@ -10,6 +10,8 @@
 #include "server/worker/volumes/jobs/backup/backup.h"
 #include "server/worker/volumes/jobs/backup/restic.h"
 #include "server/worker/volumes/jobs/backup/task_command.h"
+#include "server/worker/volumes/standby/reading.h"
+#include "server/worker/volumes/store/snapshot_store.h"
 #include "storage/files/file.h"
 
 enum { FORGET_WAIT_MS = 30000 }; /* Removing a snapshot needs the repository for itself. */
@@ -73,14 +75,14 @@ static char *enter_parent(const char *volume_path)
 }
 
 /* *out_snapshot is also set if the snapshot is incomplete, which is a failure. */
-static char *take_snapshot(struct restic *restic, char **out_snapshot)
+static char *take_snapshot(struct restic *restic, const char *source, char **out_snapshot)
 {
-    scope(text_free) char *path = enter_parent(restic->step->source_path);
+    scope(text_free) char *path = enter_parent(source);
     scope(text_free) char *tags = archive_tag_option(restic->step->order->plan);
     int r;
 
     if (!path)
-        return mem_format("cannot read %s: %s", restic->step->source_path, strerror(errno));
+        return mem_format("cannot read %s: %s", source, strerror(errno));
     r = RESTIC_RUN(restic, "backup", restic->host_option, "--exclude-if-present=.cais-no-backup",
                    path, tags);
     *out_snapshot = saved_id(buffer_text(&restic->output));
@@ -93,10 +95,22 @@ struct attempt {
     char *snapshot;
     char *problem;       /* Why there is no whole snapshot. */
     char *later_problem; /* What failed after it. */
+    struct volume_reading reading;
 };
 
+/* Fix what the backup will contain. Only a volume outside the store has to be read for that. */
+static char *capture_volume(struct restic *restic, struct attempt *attempt)
+{
+    const struct step *step = restic->step;
+
+    if (!*step->order->source_pool_id &&
+        snapshot_store_has_volume(step->start->dir, step->order->volume))
+        return reading_begin(&attempt->reading, step);
+    return take_snapshot(restic, step->source_path, &attempt->snapshot);
+}
+
 /* Once `before` has started, `after` runs whatever happens to the backup or the agent. */
-static void take_snapshot_between_commands(struct restic *restic, struct attempt *attempt)
+static void capture_between_commands(struct restic *restic, struct attempt *attempt)
 {
     const struct step *step = restic->step;
     scope(file_close) int lock_fd = -1;
@@ -107,7 +121,7 @@ static void take_snapshot_between_commands(struct restic *restic, struct attempt
     step_set_grace(TASK_COMMAND_TIMEOUT_MS);
     attempt->problem = task_command_before(step);
     if (!attempt->problem)
-        attempt->problem = take_snapshot(restic, &attempt->snapshot);
+        attempt->problem = capture_volume(restic, attempt);
     attempt->later_problem = task_command_after(step);
     step_set_grace(0);
 }
@@ -163,9 +177,12 @@ char *volume_backup_save(const struct step *step, char **out_snapshot)
     if (problem)
         return problem;
     if (has_commands)
-        take_snapshot_between_commands(&restic, &attempt);
+        capture_between_commands(&restic, &attempt);
     else
-        attempt.problem = take_snapshot(&restic, &attempt.snapshot);
+        attempt.problem = capture_volume(&restic, &attempt);
+    if (attempt.reading.files)
+        attempt.problem = take_snapshot(&restic, attempt.reading.files, &attempt.snapshot);
+    reading_end(&attempt.reading);
     problem = conclude(&restic, &attempt);
     if (!problem)
         *out_snapshot = steal(attempt.snapshot);

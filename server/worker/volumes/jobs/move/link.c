@@ -18,17 +18,18 @@ enum {
     CONNECT_MS = 5000,
     HANG_UP_MS = 5000,
     DEAD_S = 30,
-    BACKLOG = 16,
+    BACKLOG = 128,
 };
 
 struct link {
-    const Volume__Order *order;
+    const Volume__Order *order; /* May be NULL. */
     struct sockaddr_storage own, peer;
     struct tls_identity *identity; /* NULL without TLS. */
     int listener;
 
     /* The current connection. */
     int fd;
+    struct sockaddr_storage from; /* If it was accepted. */
     struct tls *tls;
     struct buffer to_send, received;
     bool has_ended; /* Nothing more will be received. */
@@ -49,11 +50,12 @@ static char *parse_host(const char *host, struct sockaddr_storage *out)
 static char *load_identity(const Volume__StepStart *start, struct tls_identity **out)
 {
     const Supervise__Credentials *own = start->credentials;
+    bool peer_has_key = start->order ? *start->order->peer_key != '\0' : own != NULL;
     struct tls_files files;
 
-    if (!own && !*start->order->peer_key)
+    if (!own && !peer_has_key)
         return NULL;
-    if (!own || !*start->order->peer_key)
+    if (!own || !peer_has_key)
         return mem_string("only one of the two workers has a certificate");
     files = (struct tls_files){{own->authority.data, own->authority.len},
                                {own->certificate.data, own->certificate.len},
@@ -68,7 +70,7 @@ char *link_new(const Volume__StepStart *start, struct link **out)
 
     link->order = start->order;
     link->listener = link->fd = -1;
-    if (!problem)
+    if (!problem && start->order)
         problem = parse_host(start->order->peer_address, &link->peer);
     if (!problem)
         problem = load_identity(start, &link->identity);
@@ -195,8 +197,8 @@ static int open_socket(struct sockaddr_storage address, uint32_t port, int flags
 
 char *link_listen(struct link *link, uint32_t *out_port)
 {
-    uint32_t port = link->order->port ? link->order->port : LINK_FIRST_PORT;
-    uint32_t last = link->order->port ? link->order->port : LINK_LAST_PORT;
+    uint32_t given = link->order ? link->order->port : 0;
+    uint32_t port = given ? given : LINK_FIRST_PORT, last = given ? given : LINK_LAST_PORT;
     char host[ADDRESS_TEXT];
 
     while ((link->listener = open_socket(link->own, port, 0)) == -EADDRINUSE && port < last)
@@ -208,29 +210,53 @@ char *link_listen(struct link *link, uint32_t *out_port)
     return NULL;
 }
 
-char *link_accept(struct link *link)
+int link_listener(const struct link *link)
 {
-    struct sockaddr_storage from = {0};
+    return link->listener;
+}
+
+char *link_adopt(struct link *link, int fd)
+{
     scope(text_free) char *reason = NULL;
     char host[ADDRESS_TEXT];
 
     disconnect(link);
-    link->fd = accept4(link->listener, (struct sockaddr *)&from, &(socklen_t){sizeof from},
-                       SOCK_CLOEXEC | SOCK_NONBLOCK);
-    if (link->fd < 0)
+    link->fd = fd;
+    if (getpeername(fd, (struct sockaddr *)&link->from, &(socklen_t){sizeof link->from}) < 0)
         return mem_string(strerror(errno));
-    tcp_set_keepalive(link->fd, DEAD_S);
-    address_set_port(&from, 0);
+    (void)fcntl(fd, F_SETFL, O_NONBLOCK);
+    tcp_set_keepalive(fd, DEAD_S);
+    address_set_port(&link->from, 0);
     if (link->identity) {
-        link->tls = tls_accept_worker(link->identity, link->order->peer_key);
+        link->tls = tls_accept_worker(link->identity, link->order ? link->order->peer_key : NULL);
         reason = shake_hands(link);
-    } else if (!address_equals(&from, &link->peer)) {
+    } else if (link->order && !address_equals(&link->from, &link->peer)) {
         reason = mem_string("that is not the source's address");
     }
     if (!reason)
         return NULL;
     disconnect(link);
-    return mem_format("from %s: %s", address_host(&from, host), reason);
+    return mem_format("from %s: %s", address_host(&link->from, host), reason);
+}
+
+char *link_accept(struct link *link)
+{
+    int fd;
+
+    disconnect(link);
+    fd = accept4(link->listener, NULL, NULL, SOCK_CLOEXEC);
+    return fd < 0 ? mem_string(strerror(errno)) : link_adopt(link, fd);
+}
+
+bool link_is_from(const struct link *link, const char *address, const char *key)
+{
+    struct sockaddr_storage expected = {0};
+    scope(text_free) char *problem = NULL;
+
+    if (link->tls)
+        return tls_peer(link->tls) && strcmp(tls_peer(link->tls)->key, key) == 0;
+    problem = parse_host(address, &expected);
+    return !*key && !problem && address_equals(&link->from, &expected);
 }
 
 /* Returns 0 or -errno. */
@@ -264,6 +290,50 @@ char *link_connect(struct link *link)
         return NULL;
     link->tls = tls_dial_worker(link->identity, link->order->peer_key);
     return shake_hands(link);
+}
+
+/* ---- input and output that blocks */
+
+char *link_write(struct link *link, struct bytes data, uint64_t stall_ms)
+{
+    char *problem;
+
+    if (!link->tls)
+        buffer_append(&link->to_send, data.base, data.len);
+    else if (tls_write(link->tls, data) < 0)
+        return mem_string(tls_reason(link->tls));
+    while (!(problem = send_some(link)) && link->to_send.len > 0)
+        if (!wait_for(link->fd, POLLOUT, clock_steady_ms() + stall_ms))
+            return mem_string("the other end has stopped reading");
+    return problem;
+}
+
+char *link_read(struct link *link, size_t len, uint64_t stall_ms, struct buffer *out)
+{
+    while (link->received.len < len) {
+        char *problem;
+
+        if (link->has_ended)
+            return mem_string("the connection was closed");
+        if (!wait_for(link->fd, POLLIN, clock_steady_ms() + stall_ms))
+            return mem_string("the other end does not answer");
+        problem = receive_some(link);
+        if (problem)
+            return problem;
+    }
+    buffer_clear(out);
+    if (len > 0) {
+        buffer_append(out, link->received.base, len);
+        buffer_consume(&link->received, len);
+    }
+    return NULL;
+}
+
+bool link_has_input(struct link *link)
+{
+    if (link->received.len == 0 && !link->has_ended)
+        free(receive_some(link));
+    return link->received.len > 0;
 }
 
 /* ---- relaying */
