@@ -173,6 +173,18 @@ groups:
             A worker no longer has the directory of {{ $labels.volume }}. Mount its disk, or restore
             a backup: cais volumes show {{ $labels.volume }} --cluster {{ $labels.cluster }}
 
+      - alert: CaisVolumeHasNoCurrentCopy
+        expr: |
+          max by (job, cluster, volume) (
+            cais_volume_standby_lacking
+            and on (job, instance) topk by (job) (1, cais_raft_applied_index))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.volume }} has no current standby copy, so the loss of its machine would cost
+            data. Read why: cais volumes show {{ $labels.volume }} --cluster {{ $labels.cluster }}
+
       - alert: CaisVolumeBackupFails
         expr: |
           max by (job, cluster, volume) (

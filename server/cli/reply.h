@@ -35,3 +35,8 @@ json_t *reply_bytes(struct bytes bytes);
 
 /* The --json flag. */
 struct flag reply_json_flag(bool *json);
+
+/* Loop over the items of the array `key`, which may be absent. */
+#define reply_each(one, object, key)                                                               \
+    for (size_t at_##one = 0; ((one) = json_array_get(json_object_get(object, key), at_##one));    \
+         at_##one++)

@@ -106,13 +106,13 @@ def running(project, service, other_than=None):
 def test_one_line_carries_a_running_service_through_a_power_cut(lab, project):
     volume = Written(lab, "app_data")
     project.write({"main": writer_service()}, volumes={"data": None})
-    assert project.up()["advice"] == ["with a file system pool, `x-cais-pool: true` under the volume data takes it off its worker"]
+    project.up()
     first = volume.worker()
 
     project.write({"main": writer_service()}, volumes={"data": {"x-cais-pool": True}})
     result = project.up()
     assert "is down until its lease has ended" in result["risks"][0] and "only if the file system pool survives" in result["risks"][1]
-    assert result["advice"] == [] and tags_of(lab, "app-main")["cais:exclusive"] == "on"
+    assert tags_of(lab, "app-main")["cais:exclusive"] == "on"
     wait_until_only_on(volume, POOL)
     assert not (lab.directory / first / "volumes/app_data").exists() and project.up()["changes"] == []
 

@@ -265,6 +265,8 @@ tests:
       - {series: 'cais_volume_copies_started_empty{job="cais", instance="m1", cluster="c", volume="empty"}', values: 1x80}
       - {series: 'cais_volume_copies_missing{job="cais", instance="m1", cluster="c", volume="gone"}', values: 1x80}
       - {series: 'cais_volume_copies_missing{job="cais", instance="behind", cluster="c", volume="back"}', values: 1x80}
+      - {series: 'cais_volume_standby_lacking{job="cais", instance="m1", cluster="c", volume="alone"}', values: 1x80}
+      - {series: 'cais_volume_standby_lacking{job="cais", instance="m1", cluster="c", volume="new"}', values: _x77 1 1 1 1}
       - {series: 'cais_volume_backup_failing{job="cais", instance="m1", cluster="c", volume="failing"}', values: 1x80}
       - {series: 'cais_volume_backup_due_timestamp_seconds{job="cais", instance="m1", cluster="c", volume="late"}', values: 60x80}
       - {series: 'cais_volume_backup_due_timestamp_seconds{job="cais", instance="m1", cluster="c", volume="good"}', values: 0+60x80}
@@ -276,5 +278,6 @@ tests:
           - {labels: '{alertname="CaisTaskWaitsForWorker", service="db"}', value: 1}
           - {labels: '{alertname="CaisVolumeStartedEmpty", volume="empty"}', value: 1}
           - {labels: '{alertname="CaisVolumeIsMissing", volume="gone"}', value: 1}
+          - {labels: '{alertname="CaisVolumeHasNoCurrentCopy", volume="alone"}', value: 1}
           - {labels: '{alertname="CaisVolumeBackupFails", volume="failing"}', value: 1}
           - {labels: '{alertname="CaisVolumeBackupIsLate", volume="late"}', value: 1}

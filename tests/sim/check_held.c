@@ -2,6 +2,9 @@
  * S25: a task that its volume holds finds everything that was written to that volume, on any
  * worker. Some worker always has that newest version, whatever becomes of a move, until RDS removes
  * the volume with its DB instance, or an operator one whose name starts with "scratch-".
+ *
+ * Only FACT_FAILOVER_VOLUME may fail over, which starts a new line of versions. The newest version
+ * of the old line is never deleted.
  */
 #include <string.h>
 
@@ -9,8 +12,9 @@
 #include "tests/sim/check_internal.h"
 
 struct volume {
-    uint64_t newest; /* The highest version that a task has written. */
-    uint64_t whole;  /* The number of workers that have it. */
+    uint64_t newest;   /* The highest version that a task has written. */
+    uint64_t whole;    /* The number of workers that have it. */
+    uint64_t given_up; /* `newest` before the last failover, or 0. */
     bool is_removed;
 };
 
@@ -49,9 +53,21 @@ static void on_write(struct held *h, const struct fact *fact, struct volume *vol
     volume->whole = 1;
 }
 
+static void on_failover(struct held *h, const struct fact *fact, struct volume *volume)
+{
+    if (strcmp(fact->volume.name, FACT_FAILOVER_VOLUME) != 0)
+        check_fail(&h->checker, "volume %s fails over to w%u, which nobody has asked for",
+                   fact->volume.name, fact->node);
+    *volume =
+        (struct volume){.newest = fact->volume.version, .whole = 1, .given_up = volume->newest};
+}
+
 static void on_replacement(struct held *h, const struct fact *fact, struct volume *volume,
                            uint64_t found)
 {
+    if (found != 0 && found == volume->given_up)
+        check_fail(&h->checker, "w%u deletes the writes to volume %s that a failover left behind",
+                   fact->node, fact->volume.name);
     volume->whole += fact->volume.version == volume->newest;
     volume->whole -= found == volume->newest;
     if (volume->whole == 0 && !volume->is_removed)
@@ -73,7 +89,9 @@ static void on_fact(struct checker *checker, const struct fact *fact)
                              text_starts_with(fact->volume.name, "scratch-");
         return;
     }
-    if (fact_id_same(fact->volume.id, (struct fact_id){0}))
+    if (fact->volume.warned)
+        on_failover(h, fact, volume);
+    else if (fact_id_same(fact->volume.id, (struct fact_id){0}))
         on_replacement(h, fact, volume, *version);
     else
         on_write(h, fact, volume);

@@ -37,7 +37,7 @@ static bool has_volume(const char *family)
 /* Return the name of a family's shared volume, or NULL. */
 static const char *shared_volume_of(const char *family)
 {
-    static const char *const names[] = {"pg", "etcd", FACT_LOOSE_VOLUME};
+    static const char *const names[] = {"pg", "etcd", FACT_LOOSE_VOLUME, FACT_FAILOVER_VOLUME};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (text_starts_with(family, names[i]))
@@ -153,6 +153,11 @@ static ProtobufCMessage *create_service(const struct sim_client_order *order)
 
         add_tag(request, "cais:exclusive", "on");
         add_tag(request, "cais:lease", seconds);
+    }
+    if (order->failover_s) {
+        scope(text_free) char *seconds = mem_format("%u", order->failover_s);
+
+        add_tag(request, "cais:failover-after", seconds);
     }
     if (order->has_members)
         add_tag(request, "cais:members", "on");

@@ -345,6 +345,7 @@ struct driver *driver_new(uint64_t seed, const char *dir, bool has_all_controlle
         .task_start_us = 200 * SIM_MS,
         .balanced = true,
         .has_volumes = true,
+        .has_standbys = true,
         .is_driven = true,
         .has_map = has_all_controllers,
         .has_backups = has_all_controllers,

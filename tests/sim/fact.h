@@ -39,7 +39,9 @@ enum { FACT_WORK_NAME_BYTES = 64 };
 #define FACT_EXCLUSIVE_SERVICE "single"
 
 /* The name of the one shared volume that does not hold its tasks. */
-#define FACT_LOOSE_VOLUME "cache"
+#define FACT_LOOSE_VOLUME    "cache"
+/* The name of the one whose service asks for failovers. */
+#define FACT_FAILOVER_VOLUME "files"
 
 enum fact_kind {
     /* Facts about a manager; node is its number. Below, a name before a colon is the member of the
@@ -393,7 +395,9 @@ struct fact {
             const char *name; /* As on disk. */
             struct fact_id id;
             uint64_t version;
-            uint64_t warned; /* FACT_CLAIMED: the tables say that this copy started empty. */
+            /* FACT_CLAIMED: the tables say that this copy started empty. FACT_DIRECTORY: a failover
+             * has installed it. */
+            uint64_t warned;
         } volume;
         struct {
             uint64_t service_seq, number;

@@ -208,6 +208,8 @@ static void read_details(struct script *script, const struct statement *statemen
         order->grace_s = (uint32_t)script_number(script, option(statement, 2, "grace"));
     if (option(statement, 2, "lease"))
         order->lease_s = (uint32_t)script_number(script, option(statement, 2, "lease"));
+    if (option(statement, 2, "failover"))
+        order->failover_s = (uint32_t)script_number(script, option(statement, 2, "failover"));
     order->stale = has(statement, "stale");
     order->no_rebalancing = has(statement, "unmoved");
     order->has_members = has(statement, "members");

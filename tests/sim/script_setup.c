@@ -112,6 +112,7 @@ static const struct {
     SETTING("metrics", has_metrics, NUMBER, false),
     SETTING("leases", has_leases, NUMBER, false),
     SETTING("lease-drift", lease_drift_ppm, PPM, false),
+    SETTING("standbys", has_standbys, NUMBER, false),
     SETTING("volumes", has_volumes, NUMBER, false),
     SETTING("stateful", has_stateful, NUMBER, false),
     SETTING("certificates", has_certificates, NUMBER, false),

@@ -79,6 +79,7 @@ struct sim_client_order {
     uint32_t grace_s;    /* With load balancers: the service's healthCheckGracePeriodSeconds. */
     uint32_t lease_s;    /* If not 0, the service is exclusive, with this lease. */
     bool has_members;    /* The service has the tag cais:members. */
+    uint32_t failover_s; /* If not 0, the value of the tag cais:failover-after. */
     bool is_held;        /* The service has the tag cais:volumes=hold. */
 
     /* The fields below are set when the request is sent. */

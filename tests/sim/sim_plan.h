@@ -121,6 +121,7 @@ struct sim_plan {
     bool is_adaptive;       /* Timeouts follow measurements, and machines are probed. */
     bool has_leases;        /* There is an exclusive service. */
     bool has_volumes;       /* Workers report and move their shared volumes. */
+    bool has_standbys;      /* They also keep standby copies. */
     bool has_stateful;      /* A client runs services with volumes and members. */
     bool has_certificates;  /* A client requests certificates. */
     bool has_images;        /* A lifecycle policy expires pushed images. */

@@ -31,3 +31,12 @@ void sim_volumes_replace(struct sim_volumes *volumes, struct sim_directory *dire
     if (directory->version != version)
         set_version(volumes, directory, version, (struct fact_id){0});
 }
+
+void sim_volumes_fail_over(struct sim_volumes *volumes, struct sim_directory *directory,
+                           uint64_t version)
+{
+    directory->version = version;
+    volumes->report(volumes->context,
+                    (struct fact){.kind = FACT_DIRECTORY,
+                                  .volume = {directory->name, .version = version, .warned = true}});
+}

@@ -15,6 +15,9 @@ struct sim_directory {
     unsigned users;   /* Tasks that have it in their definition, and have not ended. */
     /* The temporary directory of the job that last copied to this worker. */
     uint64_t incoming_job, incoming_version;
+    /* For sim_standby.h. */
+    uint64_t state_version, installed_job;
+    const void *standby_source; /* The worker whose states it accepts, or NULL. */
 };
 
 struct sim_volumes {
@@ -40,3 +43,7 @@ void sim_volumes_write(struct sim_volumes *volumes, struct sim_directory *direct
 /* Replace a directory with another version, or delete it with version 0. */
 void sim_volumes_replace(struct sim_volumes *volumes, struct sim_directory *directory,
                          uint64_t version);
+
+/* The same for a failover, which gives up the newest writes. */
+void sim_volumes_fail_over(struct sim_volumes *volumes, struct sim_directory *directory,
+                           uint64_t version);

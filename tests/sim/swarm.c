@@ -347,6 +347,7 @@ static void draw_stateful(struct draw *draw, const struct sim *sim)
 {
     sim_stream(sim, SIM_PLAN, 12, &draw->rng);
     draw->plan->has_volumes = draw->plan->has_stateful = rng_below(&draw->rng, 4) == 0;
+    draw->plan->has_standbys = rng_below(&draw->rng, 2) == 0;
 }
 
 /* Give half of the clusters adaptive timeouts. Uses a separate random stream. */
@@ -511,7 +512,7 @@ void swarm_print(const struct sim_plan *plan, FILE *to)
     if (plan->has_leases)
         fprintf(to, "leases; drift %uppm\n", plan->lease_drift_ppm);
     if (plan->has_stateful)
-        fprintf(to, "volumes and members\n");
+        fprintf(to, "volumes%s and members\n", plan->has_standbys ? ", standby copies" : "");
     if (sim_plan_has_other_controllers(plan))
         fprintf(to, "certificates, images, health checks, settings, definitions and databases\n");
     if (plan->balanced)

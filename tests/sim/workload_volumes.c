@@ -7,12 +7,14 @@
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/inventory.h"
 #include "server/api/volumes/orders.h"
+#include "server/api/volumes/standby/history.h"
 #include "server/base/must.h"
 #include "server/manager/features/volumes/volume_jobs.h"
 #include "server/services/efs/api/tables.h"
 #include "storage/log.h"
 #include "tests/sim/sim_controllers.h"
 #include "tests/sim/sim_manager_internal.h"
+#include "tests/sim/sim_standby.h"
 #include "tests/sim/sim_volumes.h"
 #include "tests/sim/stateful_facts.h"
 #include "tests/sim/world.h"
@@ -92,6 +94,8 @@ static const char *run_step(struct workload *workload, struct sim_worker *worker
         return "";
     if (workload_injects(workload, STEP_FAILS_PPM))
         return "the disk is full";
+    if (order->from_state)
+        return sim_standby_step(workload->world, worker, order);
     if (order->is_source)
         return copy(workload->world, worker, order);
     if (order->step == VOLUME__STEP__STEP_INSTALL)
@@ -111,6 +115,7 @@ static void add_result(Volume__Report *report, const Volume__Order *order, const
     result->step = order->step;
     result->problem = mem_string(problem);
     result->port = PORT;
+    result->state_ms = order->from_state ? 1 : 0;
     if (order->kind == VOLUME__JOB_KIND__JOB_BACKUP)
         result->snapshot = mem_format("%08llx", (unsigned long long)order->job_id);
     ADD(report, results, result);
@@ -145,7 +150,7 @@ static Volume__Inventory *take_inventory(const struct sim_volumes *volumes, uint
 
 /* The caller frees the result. */
 static Volume__Report *execute(struct workload *workload, struct sim_worker *worker,
-                               const Volume__SyncResponse *response)
+                               const Volume__SyncResponse *response, uint64_t wall_ms)
 {
     Volume__Report *report = (void *)message_new(&volume__report__descriptor);
     struct sim_volumes *volumes = sim_worker_volumes(worker);
@@ -161,6 +166,7 @@ static Volume__Report *execute(struct workload *workload, struct sim_worker *wor
             add_result(report, response->orders[i],
                        run_step(workload, worker, response->orders[i]));
     report->inventory = take_inventory(volumes, response->index);
+    sim_standby_execute(workload->world, worker, response, wall_ms, report);
     return report;
 }
 
@@ -189,10 +195,13 @@ static void submit_if_new(struct sim_manager *leader, struct txn *txn, const Sta
 {
     scope(copy_edits_fini) struct copy_edits edits = {0};
     struct call *call;
+    bool has_news;
 
     must_succeed(inventory_compare(txn, worker, report->inventory, 0, &edits));
+    must_succeed(history_compare(txn, worker->seq, report->inventory, &has_news));
     add_erasure(txn, report);
-    if (edits.count == 0 && report->n_results == 0 && !*report->erased_file_system) {
+    if (edits.count == 0 && !has_news && report->n_results == 0 && report->n_rounds == 0 &&
+        !*report->erased_file_system) {
         message_free(&report->base);
         return;
     }
@@ -235,7 +244,7 @@ static void exchange(struct workload *workload, struct sim_worker *worker, struc
     if (syncer->report)
         submit_if_new(leader, txn, record, steal(syncer->report));
     if (syncer->response)
-        syncer->report = execute(workload, worker, syncer->response);
+        syncer->report = execute(workload, worker, syncer->response, manager_wall_ms(leader));
     message_free((ProtobufCMessage *)syncer->response);
     syncer->response = respond(txn, seq);
 }

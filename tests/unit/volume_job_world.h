@@ -260,9 +260,9 @@ static inline size_t control_after(uint64_t ms)
     w.now_ms += ms;
     ck_assert_int_eq(volume_scan(w.txn, w.now_ms, &commands), 0);
     for (size_t i = 0; i < commands.count; i++) {
-        apply_advance(commands.items[i]);
+        apply_advance((Volume__Advance *)commands.items[i]);
         ck_assert_done();
-        message_free(&commands.items[i]->base);
+        message_free(commands.items[i]);
     }
     return commands.count;
 }

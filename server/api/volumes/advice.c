@@ -6,6 +6,7 @@
 struct advice {
     Operator__Volume *volume;
     const char *name; /* From volume_argument(). */
+    int64_t now_ms;
 };
 
 #define TROUBLE(advice, ...) ADD((advice)->volume, troubles, mem_format(__VA_ARGS__))
@@ -34,7 +35,16 @@ static char *recovery_of(const struct advice *advice, const Operator__VolumeCopy
                          bool is_usable, const char *removal)
 {
     const Operator__Volume *volume = advice->volume;
+    const Operator__VolumeCopy *standby = volume->standby_copy;
 
+    if (volume->usable_count <= is_usable && standby &&
+        !(volume->backup_plan && volume->backed_up_at > standby->current_at)) {
+        scope(text_free) char *age = volume_age_text(standby->current_at, advice->now_ms);
+
+        return mem_format("continue from the standby copy on %s with `cais volumes restore %s`. "
+                          "It has what was written until %s ago, and anything newer is left behind",
+                          place_of(standby), advice->name, age);
+    }
     if (volume->usable_count <= is_usable && volume->backed_up_at && volume->backup_plan)
         return mem_format("restore the newest backup with `cais volumes restore %s`", advice->name);
     if (text_equals(copy->worker_state, "lost") && copy->user_count > 0)
@@ -110,6 +120,39 @@ static void advise_on_copy(struct advice *advice, const Operator__VolumeCopy *co
         HINT(advice, "%s will delete its copy when it returns.", place_of(copy));
 }
 
+static bool has_reachable_copy(const Operator__Volume *volume)
+{
+    for (size_t i = 0; i < volume->n_copies; i++)
+        if (text_equals(volume->copies[i]->state, "present") &&
+            text_equals(volume->copies[i]->worker_state, "connected"))
+            return true;
+    return false;
+}
+
+/* Without the volume's own copy, the advice on that one says what the standby copy is worth. */
+static void advise_on_standby(struct advice *advice)
+{
+    const Operator__Volume *volume = advice->volume;
+    const Operator__VolumeCopy *standby = volume->standby_copy;
+    scope(text_free) char *age =
+        standby ? volume_age_text(standby->current_at, advice->now_ms) : NULL;
+
+    if (!has_reachable_copy(volume))
+        return;
+    if (text_equals(volume->standby, "none"))
+        TROUBLE(advice,
+                "It has no standby copy: %s. If it is only a cache, give it the label "
+                "cais.standby=off, or `x-cais-cache: true` in a compose file.",
+                volume->standby_problem);
+    else if (text_equals(volume->standby, "behind"))
+        TROUBLE(advice, "Its standby copy is %s old: %s.", age, volume->standby_problem);
+    else if (text_equals(volume->standby, "starting"))
+        HINT(advice, "Its first standby copy is on its way.");
+    else if (standby && standby->problem)
+        HINT(advice, "A drain cannot move it to its standby copy on %s now: %s.", place_of(standby),
+             standby->problem);
+}
+
 static void advise_on_backups(struct advice *advice)
 {
     const Operator__Volume *volume = advice->volume;
@@ -129,16 +172,29 @@ char *volume_argument(const char *name, const char *cluster)
                                            : mem_format("%s --cluster %s", name, cluster);
 }
 
-void volume_add_advice(Operator__Volume *volume)
+char *volume_age_text(int64_t then_ms, int64_t now_ms)
+{
+    enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
+    const long long age = now_ms > then_ms ? (now_ms - then_ms) / 1000 : 0;
+
+    if (age < 2 * MINUTE)
+        return mem_format("%llds", age);
+    if (age < 2 * HOUR)
+        return mem_format("%lldm", age / MINUTE);
+    return age < 2 * DAY ? mem_format("%lldh", age / HOUR) : mem_format("%lldd", age / DAY);
+}
+
+void volume_add_advice(Operator__Volume *volume, uint64_t now_ms)
 {
     scope(text_free) char *name = volume_argument(volume->name, volume->cluster);
-    struct advice advice = {volume, name};
+    struct advice advice = {volume, name, (int64_t)now_ms};
 
     for (size_t i = 0; i < volume->n_copies; i++)
         advise_on_copy(&advice, volume->copies[i]);
     if (volume->usable_count > 1)
         HINT(&advice, "%d workers have a copy of their own. Copies are not kept in sync.",
              volume->usable_count);
+    advise_on_standby(&advice);
     advise_on_backups(&advice);
     if (volume->job)
         HINT(&advice, "A %s is in progress. Stop it with `cais volumes cancel %s`.",

@@ -4,7 +4,7 @@
 #include "proto/operator.pb-c.h"
 #include "server/api/ecs/instance/apply.h"
 #include "server/api/ecs/tables.h"
-#include "server/api/volumes/tables.h"
+#include "server/api/volumes/standby/standby.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/model/arn/arn.h"
@@ -40,11 +40,31 @@ static int add_copy(void *context, struct txn *txn, uint64_t volume_seq)
         r = table_get(txn, &volume_table, key_number(volume_seq), &volume);
     if (volume)
         r = has_other_copy(txn, copy, &has_other);
-    if (volume)
+    if (volume && standby_exists(volume))
+        buffer_append_format(&list->text,
+                             "%snewer data of the volume %.64s than its standby copy may have",
+                             list->text.len ? "; " : "", volume->name);
+    else if (volume)
         buffer_append_format(&list->text, "%s%s of the volume %.64s, which has %s backup",
                              list->text.len ? "; " : "",
                              has_other ? "its own version" : "the only copy", volume->name,
                              volume->backup && *volume->backup->snapshot ? "a" : "no");
+    return r < 0 ? err_up(r) : WALK_CONTINUE;
+}
+
+static int add_last_standby(void *context, struct txn *txn, uint64_t volume_seq)
+{
+    struct copy_list *list = context;
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    scope(sites_fini) struct sites sites = {0};
+    int r = table_get(txn, &volume_table, key_number(volume_seq), &volume);
+
+    if (r == 0)
+        r = sites_read(txn, volume, &sites);
+    if (r == 0 && standby_is_best_left(&sites) && list->count++ < NAMED_MAX)
+        buffer_append_format(
+            &list->text, "%sthe standby copy of the volume %.64s, whose own copy is out of reach",
+            list->text.len ? "; " : "", volume->name);
     return r < 0 ? err_up(r) : WALK_CONTINUE;
 }
 
@@ -54,6 +74,8 @@ static int check_worker(struct txn *txn, const State__Worker *worker, const char
     struct copy_list list = {.worker_seq = worker->seq};
     int r = table_volumes_of_worker(txn, worker->seq, add_copy, &list);
 
+    if (r == 0)
+        r = table_standbys_of_worker(txn, worker->seq, add_last_standby, &list);
     if (list.count > NAMED_MAX)
         buffer_append_format(&list.text, "; and %zu more", list.count - NAMED_MAX);
     if (r == 0 && list.count > 0)

@@ -8,6 +8,7 @@
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/policy.h"
 #include "server/api/volumes/pool.h"
+#include "server/api/volumes/standby/standby.h"
 #include "server/api/volumes/users.h"
 #include "server/base/text.h"
 #include "server/model/task/repository.h"
@@ -274,6 +275,33 @@ static void describe_backups(const Volume__Volume *volume, Operator__Volume *out
     out->backup_problem = text_or_null(volume->backup_problem);
 }
 
+static int describe_standby(const struct render *render, const Volume__Volume *volume,
+                            Operator__Volume *out)
+{
+    static const char *const names[] = {
+        [STANDBY_CURRENT] = "current",
+        [STANDBY_STARTING] = "starting",
+        [STANDBY_BEHIND] = "behind",
+        [STANDBY_NONE] = "none",
+    };
+    enum standby_health health;
+    int r = standby_check(render->txn, volume, render->now_ms, &health, &out->standby_problem);
+
+    if (r < 0 || health == STANDBY_NOT_NEEDED)
+        return err_up(r);
+    out->standby = mem_string(names[health]);
+    if (standby_follows_drain(volume))
+        SET(out, follows_drain, true);
+    if (!standby_exists(volume))
+        return 0;
+    out->standby_copy = (void *)message_new(&operator__volume_copy__descriptor);
+    out->standby_copy->state = mem_string("standby");
+    out->standby_copy->problem = text_or_null(volume->standby->obstacle);
+    SET_TIME(out->standby_copy, created_at, volume->standby->since_ms);
+    SET_TIME(out->standby_copy, current_at, volume->standby->current_ms);
+    return err_up(describe_worker(render->txn, volume->standby->target_seq, out->standby_copy));
+}
+
 int volume_describe(struct render *render, const Volume__Volume *volume,
                     const struct copy_choice *choice, Operator__Volume **out)
 {
@@ -288,6 +316,8 @@ int volume_describe(struct render *render, const Volume__Volume *volume,
     described->cluster = mem_string(cluster->name);
     describe_backups(volume, described);
     r = describe_copies(render->txn, volume, choice, described);
+    if (r == 0)
+        r = describe_standby(render, volume, described);
     if (r == 0 && volume->job)
         r = volume_job_render(render->txn, volume->job, &described->job);
     if (r == 0 && volume->last_job)
@@ -295,7 +325,7 @@ int volume_describe(struct render *render, const Volume__Volume *volume,
     if (r < 0)
         return err_up(r);
     hide_credentials(render->caller, described);
-    volume_add_advice(described);
+    volume_add_advice(described, render->now_ms);
     *out = (Operator__Volume *)steal(message);
     return 0;
 }

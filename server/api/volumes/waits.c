@@ -5,7 +5,7 @@
 #include "proto/operator_volumes.pb-c.h"
 #include "server/api/volumes/advice.h"
 #include "server/api/volumes/read.h"
-#include "server/api/volumes/tables.h"
+#include "server/api/volumes/standby/standby.h"
 #include "server/base/text.h"
 
 enum { WAITS_LISTED = 100 };
@@ -25,7 +25,7 @@ struct subjects {
     const char *worker;
     const char *volume; /* From volume_argument(). */
     const char *copy;   /* The volume, with the worker that has this copy. */
-    bool has_backup;
+    bool has_backup, has_standby, follows_drain;
 };
 
 /* A member that starts empty copies its data from the others. The caller frees the result. */
@@ -56,6 +56,17 @@ static char *explain(const State__Service *service, const State__Wait *wait,
         return mem_format("waits for worker %s, which is lost. Start it again. If it is gone for "
                           "good, run `cais workers remove %s`.",
                           worker, worker);
+    if (subjects->has_standby && (wait->reason == STATE__WAIT_REASON__WAIT_WORKER_LOST ||
+                                  wait->reason == STATE__WAIT_REASON__WAIT_WORKER_REMOVED ||
+                                  wait->reason == STATE__WAIT_REASON__WAIT_VOLUME_MISSING))
+        return mem_format(
+            "waits for the volume %s on worker %s. To continue from its standby copy, "
+            "without the newest writes, run `cais volumes restore %s`. `cais volumes "
+            "show %s` has that copy's age.",
+            volume, worker, argument, argument);
+    if (subjects->follows_drain && wait->reason == STATE__WAIT_REASON__WAIT_WORKER_DRAINING)
+        return mem_format("leaves worker %s when the volume %s has moved to its standby copy.",
+                          worker, volume);
     switch (wait->reason) {
     case STATE__WAIT_REASON__WAIT_WORKER_LOST:
         if (!subjects->has_backup)
@@ -121,10 +132,11 @@ int wait_text(struct txn *txn, const State__Service *service, const State__Wait 
         return err_up(r);
     argument = volume_argument(wait->volume, cluster->name);
     copy = copy_argument(argument, is_exact ? worker : NULL);
-    text =
-        explain(service, wait,
-                &(struct subjects){worker ? worker->name : "(removed)", argument, copy,
-                                   !is_exact || (volume && volume->backup && volume->backup_plan)});
+    text = explain(service, wait,
+                   &(struct subjects){
+                       worker ? worker->name : "(removed)", argument, copy,
+                       !is_exact || (volume && volume->backup && volume->backup_plan),
+                       volume && standby_exists(volume), volume && standby_follows_drain(volume)});
     *out = wait->member ? mem_format("(service %s) (member %u) %s", service->name,
                                      wait->member->number, text)
                         : mem_format("(service %s) %s", service->name, text);

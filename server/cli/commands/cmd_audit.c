@@ -16,6 +16,7 @@
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
 #include "server/cli/connection/contact.h"
+#include "server/cli/past_time.h"
 #include "server/cli/reply.h"
 #include "server/system/clock.h"
 #include "server/system/duration.h"
@@ -257,18 +258,6 @@ static int follow(struct search *search, json_t *records)
 
 /* ---- the command line */
 
-/* Parse a duration before now, or a timestamp. */
-static bool read_since(const char *text, int64_t *out)
-{
-    int64_t seconds = text ? duration_seconds(text) : 0;
-
-    if (!text)
-        return *out = 0, true;
-    if (seconds > 0)
-        return *out = (int64_t)clock_wall_ms() - seconds * 1000, true;
-    return timestamp_read(text, out);
-}
-
 static bool read_limit(const struct options *options, size_t *out)
 {
     char *end;
@@ -305,10 +294,8 @@ static int run_search(const struct options *options)
     struct search search = {.options = options, .contact = contact};
     int code;
 
-    if (!read_since(options->since, &search.from_ms)) {
-        cli_failed(options->program,
-                   "--since %s: expected a value such as 90m, 2d or 2026-12-24T08:00:00Z",
-                   options->since);
+    if (options->since && !past_time_read(options->since, &search.from_ms)) {
+        cli_failed(options->program, "--since %s: " PAST_TIME_EXPECTED, options->since);
         return EXIT_USAGE;
     }
     if (!read_limit(options, &search.limit)) {

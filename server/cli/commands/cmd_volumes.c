@@ -7,7 +7,9 @@
 #include "server/base/text.h"
 #include "server/cli/cli_command.h"
 #include "server/cli/cmd.h"
+#include "server/cli/past_time.h"
 #include "server/cli/reply.h"
+#include "server/cli/volumes/volume_history.h"
 #include "server/cli/volumes/volume_job.h"
 #include "server/cli/volumes/volume_print.h"
 #include "server/cli/volumes/volume_remove.h"
@@ -85,6 +87,29 @@ static int show_main(int argc, char **argv)
     return response ? EXIT_DONE : EXIT_FAILED;
 }
 
+static int history_main(int argc, char **argv)
+{
+    struct command command = {0};
+    const struct flag flags[] = {cluster_flag(&command)};
+    json_auto_t *response = NULL;
+    json_t *request = json_object();
+
+    OWN_FLAGS(command, flags);
+    parse(argc, argv, 0, "[NAME]",
+          "List the times to which a volume can return. Without NAME, list the volumes that have "
+          "such states, including deleted ones.",
+          &command);
+    request_set_text(request, "name", command.volume.name);
+    request_set_text(request, "cluster", command.volume.cluster);
+    response = operate_request(argv[0], &command.operate, "ListVolumeStates", request);
+    if (response && command.operate.json)
+        reply_print(response);
+    else if (response)
+        volume_history_print(&command.volume, response);
+    operate_fini(&command.operate);
+    return response ? EXIT_DONE : EXIT_FAILED;
+}
+
 static int remove_main(int argc, char **argv)
 {
     struct command command = {0};
@@ -101,7 +126,7 @@ static int remove_main(int argc, char **argv)
     OWN_FLAGS(command, flags);
     parse(argc, argv, OPERATE_NO_WAIT, "NAME",
           "Delete one worker's copy of a volume, with all its data. No task may be using it. "
-          "With the last copy, the backup settings go too; snapshots stay in their repository.",
+          "With the last copy, the backup settings go too. Its states stay for a week.",
           &command);
     code = volume_remove(&command.volume, worker, is_confirmed);
     operate_fini(&command.operate);
@@ -251,10 +276,13 @@ static int restore_volume_main(int argc, char **argv)
 {
     struct command command = {0};
     struct plan_flags given = {0};
-    const char *snapshot = NULL;
-    bool replaces = false;
+    const char *snapshot = NULL, *time = NULL;
+    bool replaces = false, is_alone = false;
+    int64_t time_ms = 0;
     const struct flag flags[] = {
         cluster_flag(&command),
+        {"to", "TIME", "Return to its state of 2h ago, or of 2026-12-24T08:00:00Z", FLAG_AT(&time)},
+        {"alone", NULL, "With --to: not the other volumes of its tasks", FLAG_AT(&is_alone)},
         {"snapshot", "ID", "restic's snapshot [the newest]", FLAG_AT(&snapshot)},
         repository_flag(&given),
         secret_flag(&given),
@@ -264,12 +292,22 @@ static int restore_volume_main(int argc, char **argv)
     json_t *request;
 
     OWN_FLAGS(command, flags);
-    parse(argc, argv, OPERATE_NO_WAIT, "NAME [WORKER]",
-          "Restore a volume from a backup, and run its tasks on the result. What was written after "
-          "that backup is not in it. Without WORKER, the managers choose one. The restore "
-          "continues even if this command is interrupted.",
-          &command);
+    parse(
+        argc, argv, OPERATE_NO_WAIT, "NAME [WORKER]",
+        "Restore a volume, and run its tasks on the result. If its own copy is out of reach, that "
+        "is its standby copy, and otherwise its backup. Later writes are not in it. Without "
+        "WORKER, the managers choose one. The restore "
+        "continues even if this command is interrupted.",
+        &command);
+    if (time && !past_time_read(time, &time_ms)) {
+        cli_failed(argv[0], "--to %s: " PAST_TIME_EXPECTED, time);
+        operate_fini(&command.operate);
+        return EXIT_USAGE;
+    }
     request = volume_request(&command.volume, command.operate.names[1]);
+    if (time) /* `history` shows whole seconds. */
+        json_object_set_new(request, "time", json_real((double)(time_ms / 1000) + 0.999));
+    set_flag(request, "alone", is_alone);
     request_set_text(request, "snapshot", snapshot);
     set_flag(request, "replace", replaces);
     if (given.repository || given.secret)
@@ -315,7 +353,9 @@ int volumes_main(int argc, char **argv)
         {"show", "NAME", "show a volume in detail, and what to do", show_main},
         {"move", "NAME [WORKER]", "move a volume and its tasks to another worker", move_main},
         {"backup", "NAME [--every TIME]", "back up a volume with restic", backup_volume_main},
-        {"restore", "NAME [WORKER]", "restore a volume from a backup", restore_volume_main},
+        {"history", "[NAME]", "list the earlier states of volumes", history_main},
+        {"restore", "NAME [--to TIME]", "continue from a copy, a state or a backup",
+         restore_volume_main},
         {"cancel", "NAME", "cancel a move, backup or restore", cancel_main},
         {"remove", "NAME [--worker NAME]", "delete a worker's copy of a volume", remove_main},
     };

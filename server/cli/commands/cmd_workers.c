@@ -213,8 +213,9 @@ static int drain_main(int argc, char **argv)
     operate_parse(
         argc, argv, OPERATE_JSON | OPERATE_DEADLINE, "NAME",
         "Stop placing tasks on a worker. Service tasks are replaced elsewhere, as their "
-        "deployment configurations allow, and then stopped. Other tasks, and those that a "
-        "volume pins, keep running unless there is a deadline. NAME may be the worker's ID.",
+        "deployment configurations allow, and then stopped. Volumes move to their standby copies. "
+        "Other tasks, and those that any other volume pins, keep running unless there is a "
+        "deadline. NAME may be the worker's ID.",
         &operate);
     request = json_pack("{s:s}", "name", operate.names[0]);
     if (operate.deadline && !add_deadline(argv[0], "--deadline", operate.deadline, request)) {

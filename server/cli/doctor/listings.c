@@ -11,10 +11,6 @@
 
 enum { SILENT_MS = 5000, DAY_S = 86400, CERTIFICATE_DAYS_MIN = 7 };
 
-#define reply_each(one, object, key)                                                               \
-    for (size_t at_##one = 0; ((one) = json_array_get(json_object_get(object, key), at_##one));    \
-         at_##one++)
-
 static const char *text_of(const json_t *object, const char *key)
 {
     const char *text = reply_text(object, key);

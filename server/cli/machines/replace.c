@@ -11,6 +11,8 @@
 #include "server/cli/cli_command.h"
 #include "server/cli/machines/machines.h"
 #include "server/cli/reply.h"
+#include "server/cli/volumes/left_behind.h"
+#include "server/cli/volumes/volume_calls.h"
 #include "server/system/shell_word.h"
 
 #define DEFAULT_PEER_PORT ":4512"
@@ -149,6 +151,17 @@ static bool add_commands(struct replacement *replacement)
 
 /* ---- the command */
 
+/* The managers fail the volumes of a removed worker over to their standby copies. */
+static bool gives_up_volumes(const struct replacement *replacement, const json_t *worker)
+{
+    const char *id = reply_text(worker, "id");
+    json_auto_t *volumes = volumes_fetch(NULL, &replacement->operate, NULL, id);
+
+    return left_behind_have_standbys(replacement->operate.json ? stderr : stdout, volumes,
+                                     (struct copy_place){"workerId", id}) ||
+           replacement->abandons_volumes;
+}
+
 static bool remove_node(const struct replacement *replacement, const json_t *node)
 {
     const bool is_manager = node == replacement->manager;
@@ -156,7 +169,7 @@ static bool remove_node(const struct replacement *replacement, const json_t *nod
         is_manager ? operate_request(replacement->program, &replacement->operate, "RemoveManager",
                                      json_pack("{s:s}", "name", reply_text(node, "name")))
                    : worker_remove(replacement->program, &replacement->operate,
-                                   reply_text(node, "id"), replacement->abandons_volumes);
+                                   reply_text(node, "id"), gives_up_volumes(replacement, node));
 
     if (response && !replacement->operate.json)
         printf("The %s %s is removed.\n", is_manager ? "manager" : "worker",
@@ -228,7 +241,7 @@ int machines_replace_main(int argc, char **argv)
          FLAG_AT(&replacement.manager_name), .letter = 'm'},
         {"gone", NULL, "Also remove a worker that counts as connected but does not respond",
          FLAG_AT(&replacement.is_gone)},
-        {"abandon-volumes", NULL, "Proceed even if it has a copy of a volume",
+        {"abandon-volumes", NULL, "Proceed even if it has a volume without a standby copy",
          FLAG_AT(&replacement.abandons_volumes)},
     };
     json_auto_t *managers = NULL;

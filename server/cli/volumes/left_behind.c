@@ -50,6 +50,10 @@ size_t left_behind_print(FILE *to, const json_t *volumes, struct copy_place plac
         const json_t *copy = copy_in(volume, place);
         const char *name = reply_text(volume, "name");
 
+        if (copy && json_object_get(volume, "followsDrain")) {
+            fprintf(to, "The volume %s moves to its standby copy, with its tasks.\n", name);
+            continue;
+        }
         held_count += held_service(copy) != NULL;
         if (held_service(copy))
             fprintf(to, "The volume %s holds the service %s on %s.\n", name, held_service(copy),
@@ -59,6 +63,42 @@ size_t left_behind_print(FILE *to, const json_t *volumes, struct copy_place plac
                     name, copy_worker(copy), writing_service(copy));
     }
     return held_count;
+}
+
+struct departure {
+    struct copy_place place;
+    long long old_job_id; /* The last job before the drain. */
+};
+
+/* Return whether the managers are not, or no longer, moving the volume themselves. */
+static bool has_settled(void *context, const json_t *volume)
+{
+    const struct departure *departure = context;
+    const json_t *last = json_object_get(volume, "lastJob");
+
+    return !json_object_get(volume, "job") &&
+           (!copy_in(volume, departure->place) || !json_object_get(volume, "followsDrain") ||
+            (reply_text(last, "problem") && reply_number(last, "id") != departure->old_job_id));
+}
+
+/* *out is as in volume_job_run(). */
+static enum job_result move(const struct volume_ref *ref, const json_t *volume,
+                            struct copy_place place, json_t **out)
+{
+    struct departure departure = {place, reply_number(json_object_get(volume, "lastJob"), "id")};
+    json_auto_t *now = NULL;
+
+    if (volume_watch(ref, has_settled, &departure, &now) != WATCH_DONE)
+        return JOB_ABANDONED;
+    if (copy_in(now, place))
+        return volume_job_run(ref, "MoveVolume", volume_request(ref, NULL), out);
+    *out = json_pack("{s:O*, s:O*}", "job", json_object_get(now, "lastJob"), "volume", now);
+    if (!ref->operate->json) {
+        scope(text_free) char *location = volume_location(now);
+
+        printf("%s has moved. %s\n", ref->name, location);
+    }
+    return JOB_SUCCEEDED;
 }
 
 bool left_behind_move(const char *program, const struct operate *operate, const json_t *volumes,
@@ -76,13 +116,39 @@ bool left_behind_move(const char *program, const struct operate *operate, const 
 
         if (!held_service(copy_in(volume, place)))
             continue;
-        outcome = volume_job_run(&ref, "MoveVolume", volume_request(&ref, NULL), &result);
+        outcome = move(&ref, volume, place, &result);
         if (result)
             json_array_append_new(results, result);
         if (outcome != JOB_SUCCEEDED)
             return false;
     }
     return true;
+}
+
+bool left_behind_have_standbys(FILE *to, const json_t *volumes, struct copy_place place)
+{
+    const json_t *volume;
+    size_t i, count = 0;
+
+    json_array_foreach(volumes, i, volume)
+    {
+        if (copy_in(volume, place) &&
+            !reply_has_text(json_object_get(volume, "standbyCopy"), "workerState", "connected"))
+            return false;
+    }
+    json_array_foreach(volumes, i, volume)
+    {
+        const json_t *standby = json_object_get(volume, "standbyCopy");
+        scope(text_free) char *age =
+            age_text(json_number_value(json_object_get(standby, "currentAt")));
+
+        if (!copy_in(volume, place))
+            continue;
+        fprintf(to, "The volume %s continues from its standby copy on %s, as of %s.\n",
+                reply_text(volume, "name"), copy_worker(standby), age);
+        count++;
+    }
+    return count > 0;
 }
 
 void left_behind_print_waits(const struct operate *operate, const char *zone, json_t *printed)

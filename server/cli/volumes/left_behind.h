@@ -1,5 +1,6 @@
 /*
- * The volumes on workers that are drained or evacuated. Tasks move, but volumes do not.
+ * The volumes on workers that are drained or evacuated. Only those with a standby copy move by
+ * themselves.
  *
  * `volumes` is from volumes_fetch(), and may be NULL. It must be read before the change, since
  * that moves the tasks that show which volumes are in use.
@@ -24,6 +25,10 @@ size_t left_behind_print(FILE *to, const json_t *volumes, struct copy_place plac
  * (volume_job.h) to `results`. Return whether all have moved. */
 bool left_behind_move(const char *program, const struct operate *operate, const json_t *volumes,
                       struct copy_place place, json_t *results);
+
+/* Return whether there are volumes, and each can continue from a standby copy. If so, print those
+ * copies' ages. */
+bool left_behind_have_standbys(FILE *to, const json_t *volumes, struct copy_place place);
 
 /* Print what the tasks that are tied to a zone's workers wait for, except the sentences that are
  * keys of the object `printed`. Add the others to it. */

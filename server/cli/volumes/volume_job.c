@@ -44,6 +44,14 @@ static bool has_ended(void *context, const json_t *described)
     return !job;
 }
 
+static void print_state(const char *name, const json_t *job)
+{
+    const double at = json_number_value(json_object_get(job, "stateAt"));
+    scope(text_free) char *age = age_text(at);
+
+    printf("%s is restored to its state of %s. What was written since is not in it.\n", name, age);
+}
+
 static void print_success(const struct follower *follower, const json_t *job)
 {
     const char *name = follower->volume->name, *snapshot = reply_text(job, "snapshot");
@@ -54,6 +62,8 @@ static void print_success(const struct follower *follower, const json_t *job)
     else if (text_equals(follower->kind, "backup"))
         printf("%s is backed up%s%s.\n", name, snapshot ? " as snapshot " : "",
                snapshot ? snapshot : "");
+    else if (json_object_get(job, "fromState"))
+        print_state(name, job);
     else
         printf("%s is restored%s%s.\n", name, snapshot ? " from snapshot " : "",
                snapshot ? snapshot : "");
@@ -105,7 +115,7 @@ static enum job_result report_end(const struct follower *follower, const json_t 
                    problem);
     if (succeeded && !volume->operate->json) {
         print_success(follower, job);
-        if (text_equals(follower->kind, "restore"))
+        if (text_equals(follower->kind, "restore") && !json_object_get(job, "fromState"))
             print_snapshot_age(job, described);
         if (!text_equals(follower->kind, "backup"))
             print_old_copies(volume, described);
@@ -147,6 +157,26 @@ static enum job_result follow(struct follower *follower, json_t *result)
     return report_end(follower, job, described);
 }
 
+/* The other volumes of a group have jobs with the same id. */
+static enum job_result follow_group(struct follower *follower, json_t *result)
+{
+    enum job_result outcome = follow(follower, result);
+    struct volume_ref other = *follower->volume;
+    const json_t *name;
+
+    reply_each (name, result, "companions") {
+        json_auto_t *ignored = json_object();
+        enum job_result its_outcome;
+
+        other.name = json_string_value(name);
+        if (outcome == JOB_ABANDONED || !other.name)
+            break;
+        its_outcome = follow(&(struct follower){&other, follower->job, follower->kind}, ignored);
+        outcome = its_outcome == JOB_SUCCEEDED ? outcome : its_outcome;
+    }
+    return outcome;
+}
+
 enum job_result volume_job_run(const struct volume_ref *volume, const char *action, json_t *request,
                                json_t **out)
 {
@@ -166,7 +196,7 @@ enum job_result volume_job_run(const struct volume_ref *volume, const char *acti
         return JOB_FAILED;
     follower.kind = kind = mem_string(reply_text(job, "kind"));
     if (!volume->operate->no_wait)
-        return follow(&follower, *out);
+        return follow_group(&follower, *out);
     if (!volume->operate->json)
         print_how_to_follow(stdout, &follower, "has started");
     return JOB_SUCCEEDED;

@@ -27,16 +27,9 @@ static double time_of(const json_t *object, const char *key)
 
 char *age_text(double at)
 {
-    enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
-    long long age = (long long)time(NULL) - (long long)at;
+    scope(text_free) char *age = volume_age_text((int64_t)at * 1000, (int64_t)time(NULL) * 1000);
 
-    if (at == 0)
-        return mem_string("never");
-    if (age < 2 * MINUTE)
-        return mem_format("%llds ago", age > 0 ? age : 0);
-    if (age < 2 * HOUR)
-        return mem_format("%lldm ago", age / MINUTE);
-    return age < 2 * DAY ? mem_format("%lldh ago", age / HOUR) : mem_format("%lldd ago", age / DAY);
+    return at == 0 ? mem_string("never") : mem_format("%s ago", age);
 }
 
 const char *copy_worker(const json_t *copy)
@@ -189,6 +182,19 @@ static void add_backup(struct table *table, const json_t *volume)
               mem_format("%s%s", age, reply_text(volume, "backupProblem") ? ", FAILED" : ""));
 }
 
+/* Return "" for a volume that needs no standby copy. The caller frees the result. */
+static char *standby_text(const json_t *volume)
+{
+    const json_t *copy = json_object_get(volume, "standbyCopy");
+    scope(text_free) char *age = age_text(time_of(copy, "currentAt"));
+
+    if (copy)
+        return mem_format("%s, %s%s", copy_worker(copy), age,
+                          reply_has_text(volume, "standby", "current") ? "" : ", BEHIND");
+    return mem_string(reply_has_text(volume, "standby", "none") ? "NONE"
+                                                                : text_or(volume, "standby", ""));
+}
+
 /* ---- list */
 
 static void add_row(struct table *table, const json_t *volume, size_t copy_index)
@@ -200,6 +206,7 @@ static void add_row(struct table *table, const json_t *volume, size_t copy_index
     table_add(table, reply_text(copy, "worker"));
     add_size(table, copy);
     add_user(table, copy);
+    add_owned(table, standby_text(volume));
     add_backup(table, volume);
     add_state(table, copy, copy_index == 0 ? json_object_get(volume, "job") : NULL);
 }
@@ -218,8 +225,9 @@ static void print_footnotes(const json_t *volume)
 
 void volumes_print(const json_t *volumes)
 {
-    scope(table_free) struct table *table = table_new(
-        "VOLUME", "CLUSTER", "WORKER", "SIZE", "USED BY", "SINCE (UTC)", "BACKUP", "STATE", NULL);
+    scope(table_free) struct table *table =
+        table_new("VOLUME", "CLUSTER", "WORKER", "SIZE", "USED BY", "SINCE (UTC)", "STANDBY",
+                  "BACKUP", "STATE", NULL);
     const json_t *volume;
     size_t i;
 
@@ -354,6 +362,7 @@ void volume_print(const json_t *volume)
 
     print_fact("volume", reply_text(volume, "name"));
     print_fact("cluster", reply_text(volume, "cluster"));
+    print_owned_fact("standby", standby_text(volume));
     print_owned_fact("backup",
                      snapshot ? mem_format("%s, snapshot %s", age, snapshot) : mem_string(age));
     if (json_object_get(volume, "backupPlan"))

@@ -102,6 +102,7 @@ interface VolumeCopy {
 interface Volume {
     name: string; cluster: string; copies: VolumeCopy[]; copyCount: number; job?: { kind: string };
     backedUpAt?: number; backupProblem?: string; troubles: string[];
+    standby?: string; standbyCopy?: { worker?: string; currentAt: number };
 }
 interface Volumes { volumes: Volume[]; nextToken?: string }
 interface Waits { waits: { member?: number; since: number; text: string }[]; waitCount: number }

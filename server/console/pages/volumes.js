@@ -43,6 +43,14 @@ function users({ volume: { cluster }, copy }) {
 const worker = ({ copy }) => copy?.workerState === 'removed' || copy?.workerState === 'pool' ? copy.worker
     : copy && h('a', { href: `#/machines/${copy.workerId}` }, copy.worker);
 
+/** @param {Row} row */
+function standby({ volume: { standby, standbyCopy } }) {
+    if (!standby)
+        return h('span.muted', 'Not needed');
+    return [badge(standby === 'current' ? 'good' : standby === 'starting' ? 'busy' : 'bad', sentenceCase(standby)),
+            standbyCopy && h('p.reason', `On ${standbyCopy.worker ?? 'a former worker'}, as of `, age(standbyCopy.currentAt))];
+}
+
 /** @param {Volume[]} volumes */
 export const volumeRows = volumes => volumes
     .flatMap(/** @returns {Row[]} */ volume => volume.copies.length > 0 ? volume.copies.map(copy => ({ volume, copy })) : [{ volume }]);
@@ -54,6 +62,7 @@ export const volumeTable = rows => table('Volumes', rows, ({ volume, copy }) => 
         copyCount > copies.length && h('p.reason', `${number(copyCount)} copies in all`)]],
     'State': ({ copy }) => badge(...copyState(copy)),
     'Worker': worker,
+    'Standby copy': standby,
     'Used by.wide': users,
     'Since.wide': ({ copy }) => age(copy?.users[0]?.since),
     'Backup.wide': ({ volume }) => [age(volume.backedUpAt) || h('span.muted', 'None'), volume.backupProblem && [' ', badge('bad', 'Failed')]],

@@ -6,6 +6,7 @@
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/policy.h"
 #include "server/migrations/state/levels.h"
+#include "server/model/task/lab_encryption.h"
 #include "server/model/task/provider.h"
 #include "server/model/task/volume.h"
 
@@ -16,7 +17,8 @@ bool standby_is_wanted(const Ecs__Volume *volume, const State__Service *service)
                     service->spec->scheduling_strategy == ECS__SCHEDULING_STRATEGY__VALUE__DAEMON ||
                     service_is_fargate(service->spec)))
         return false;
-    return !volume_is_cache(volume);
+    /* A lab's encrypted volume is outside the store, where its copy would be plain. */
+    return !volume_is_cache(volume) && !text_ends_with(volume->name, LAB_ENCRYPTED);
 }
 
 bool standby_is_needed(const Volume__Volume *volume, const Volume__Copy *copy,
@@ -147,7 +149,12 @@ static int add_service_consent(struct txn *txn, uint64_t service_seq, struct con
     return 0;
 }
 
-/* A copy that was behind before its worker was lost would cost far more than was asked for. */
+/* A copy that was behind before its source was lost would cost far more than was asked for. */
+static bool was_current(const Volume__Volume *volume, const State__Worker *source)
+{
+    return volume->standby->current_ms + STANDBY_CURRENT_MS >= source->silent_ms;
+}
+
 static int add_volume_consent(struct txn *txn, uint64_t volume_seq, struct consent *consent)
 {
     scope(volume_record_free) Volume__Volume *volume = NULL;
@@ -165,9 +172,8 @@ static int add_volume_consent(struct txn *txn, uint64_t volume_seq, struct conse
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     source = sites_find(&sites, volume->standby->source_seq);
-    consent->is_refused |=
-        job_blocking_user(&sites) || !source || !source->worker || source->worker->silent_ms == 0 ||
-        volume->standby->current_ms + STANDBY_CURRENT_MS < source->worker->silent_ms;
+    consent->is_refused |= job_blocking_user(&sites) || !source || !source->worker ||
+                           source->worker->silent_ms == 0 || !was_current(volume, source->worker);
     return 0;
 }
 

@@ -147,6 +147,23 @@ static json_t *pool_writer_risk(struct deploy *deploy, const struct plan_service
         service->name, zone);
 }
 
+static json_t *held_risk(const struct plan_service *service, json_t *volumes, const json_t *home)
+{
+    foreach_member (name, service->shared_volumes) {
+        const char *standby = text_at(array_find(volumes, "name", name.key), "standby");
+
+        if (json_is_true(name.value) && (!standby || text_equals(standby, "none")))
+            return json_sprintf("%s is down until %s returns: its data is only on %s",
+                                service->name, text_at(home, "zone"), text_at(home, "worker"));
+    }
+    if (value_at(service->model, "x-cais-failover"))
+        return json_sprintf(
+            "%s continues from a standby copy if %s is lost, without its newest writes",
+            service->name, text_at(home, "zone"));
+    return json_sprintf("%s is down until %s returns, or until you continue from its standby copy",
+                        service->name, text_at(home, "zone"));
+}
+
 static void add_service_risks(struct deploy *deploy, const struct plan_service *service,
                               json_t *tasks, json_t *volumes, json_t *risks)
 {
@@ -155,9 +172,7 @@ static void add_service_risks(struct deploy *deploy, const struct plan_service *
     const bool writes_pool = writes_volume(service, volumes, true);
 
     if (text_at(home, "zone"))
-        json_array_append_new(
-            risks, json_sprintf("%s is down until %s returns: its data is only on %s",
-                                service->name, text_at(home, "zone"), text_at(home, "worker")));
+        json_array_append_new(risks, held_risk(service, volumes, home));
     else if (zone &&
              (service->is_daemon ||
               array_find(value_at(service->request, "placementConstraints"), "type", "memberOf")))
@@ -225,23 +240,6 @@ static void add_pool_risk(struct deploy *deploy, json_t *volumes, json_t *risks)
         json_array_append_new(
             risks, json_sprintf("the data in %s is available only if the file system pool survives",
                                 joined(deploy->project, names)));
-}
-
-/* A volume that replaces a path has no definition, so only the project's key reaches it. */
-static void add_pool_advice(struct deploy *deploy, json_t *volumes, json_t *advice)
-{
-    foreach_member (volume, deploy->plan->named_volumes) {
-        const json_t *described = array_find(volumes, "name", volume.key);
-        const char *key = text_at(volume.value, "key");
-
-        if (!volume_is_in_pool(described) && reply_number(described, "usableCount") == 1 &&
-            !value_at(volume.value, "inPool") && !value_at(volume.value, "staysOnWorker"))
-            json_array_append_new(advice,
-                                  json_sprintf("with a file system pool, `" POOL_KEY
-                                               ": true` %s%s takes %s off its worker",
-                                               key ? "under the volume " : "at the top of the file",
-                                               key ? key : "", key ? "it" : volume.key));
-    }
 }
 
 /* ---- databases */
@@ -314,7 +312,6 @@ json_t *deploy_summary(struct deploy *deploy)
     }
     add_pool_risk(deploy, volumes, value_at(summary, "risks"));
     add_database_advice(deploy->plan, value_at(summary, "advice"));
-    add_pool_advice(deploy, volumes, value_at(summary, "advice"));
     return summary;
 }
 

@@ -39,12 +39,16 @@ static json_t *task_volume(struct compose_plan *plan, const struct plan_service 
 static void add_shared(struct compose_plan *plan, struct plan_service *service, const char *name,
                        const json_t *mount)
 {
-    const char *size = text_at(json_object_get(plan->named_volumes, name), "size");
+    const json_t *record = json_object_get(plan->named_volumes, name);
+    const char *size = text_at(record, "size");
+    json_t *labels =
+        value_at(record, "isCache") ? json_pack("{s:s}", VOLUME_STANDBY_LABEL, "off") : NULL;
 
     add_mount(service,
-              pool_pack(plan->project, "{s:s, s:{s:s, s:b, s:o*}}", "name", name,
+              pool_pack(plan->project, "{s:s, s:{s:s, s:b, s:o*, s:o*}}", "name", name,
                         "dockerVolumeConfiguration", "scope", "shared", "autoprovision", true,
-                        "driverOpts", size ? json_pack("{s:s}", VOLUME_SIZE_OPTION, size) : NULL),
+                        "driverOpts", size ? json_pack("{s:s}", VOLUME_SIZE_OPTION, size) : NULL,
+                        "labels", labels),
               mount);
     service->writes_data |= !value_at(mount, "read_only");
     if (!json_object_get(plan->external_volumes, name))
@@ -79,7 +83,6 @@ static void plan_size(struct compose_plan *plan, json_t *volume, json_t *record)
                ": false`");
     set_text(record, "size", size);
     set_text(record, "sizeOrigin", origin_at(plan, volume, SIZE_KEY));
-    set_add(record, "staysOnWorker");
 }
 
 /* Add a volume that holds data. `volume` is its definition, or NULL for one that replaces a path.
@@ -97,12 +100,12 @@ static void add_data(struct compose_plan *plan, struct plan_service *service, co
 
     if (volume)
         set_text(record, "key", source);
-    if (stays)
-        set_add(record, "staysOnWorker");
     if (in_pool) {
         json_object_set(record, "inPool", in_pool);
         set_text(record, "origin", origin_at(plan, owner, POOL_KEY));
     }
+    if (json_is_true(take(plan, volume, CACHE_KEY)))
+        set_add(record, "isCache");
     plan_size(plan, volume, record);
     add_shared(plan, service, name, mount);
 }
@@ -457,7 +460,6 @@ static void plan_subpath(struct compose_plan *plan, struct plan_service *service
     else if (json_is_true(value_at(json_object_get(plan->named_volumes, name), "inPool")))
         refuse(plan, mount, "volume.subpath",
                "is not supported in the pool: give the volume `" POOL_KEY ": false`");
-    set_add(json_object_get(plan->named_volumes, name), "staysOnWorker");
     set_text(ensure_object(service->container, "dockerLabels"),
              pool_format(project, SUBPATH_LABEL "%s", text_at(mount, "target")),
              path_clean(project, pool_format(project, "/%s", subpath)) + 1);

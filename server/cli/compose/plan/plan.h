@@ -12,6 +12,7 @@
 
 #define PROJECT_TAG      "compose:project"
 #define POOL_KEY         "x-cais-pool"
+#define CACHE_KEY        "x-cais-cache"
 #define SIZE_KEY         "x-cais-size"
 #define DATABASE_KEY     "x-cais-replicated"
 #define STATELESS_KEY    "x-cais-stateless"
@@ -91,7 +92,7 @@ struct compose_plan {
     /* Name -> origin, of what must exist already, and of volumes that must not. */
     json_t *external_volumes, *external_secrets, *hidden_volumes;
     /* Name -> a volume's `key` in the file, POOL_KEY's value `inPool` and its `origin`,
-     * `staysOnWorker` if that key is not to be advised, and SIZE_KEY's `size` and `sizeOrigin`.
+     * `isCache`, and SIZE_KEY's `size` and `sizeOrigin`.
      * Each may be absent. */
     json_t *named_volumes;
     json_t *unused_volumes; /* Name -> origin, of those that local paths would be if written. */

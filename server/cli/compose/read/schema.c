@@ -341,6 +341,7 @@ static const struct field network[] = {
 };
 
 static const struct field volume[] = {
+    {"x-cais-cache", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
     {"x-cais-size", .parse = parse_bytes, .flags = FIELD_KEEP_ZERO},
     {"x-cais-pool", .parse = parse_boolean, .flags = FIELD_KEEP_ZERO},
     {"name", .parse = parse_text},

@@ -4,7 +4,9 @@
 
 #include "server/api/render.h"
 #include "server/api/volumes/job.h"
+#include "server/api/volumes/standby/standby.h"
 #include "server/manager/features/prometheus/exposition.h"
+#include "server/system/clock.h"
 
 enum family {
     COPIES,
@@ -13,6 +15,8 @@ enum family {
     STARTED_EMPTY,
     UNREACHABLE,
     UNUSED,
+    STANDBY_AT,
+    STANDBY_LACKING,
     BACKED_UP_AT,
     BACKUP_DUE_AT,
     BACKUP_FAILING,
@@ -32,6 +36,10 @@ static const struct {
                      "Usable copies on workers that are lost or removed."},
     [UNUSED] = {"cais_volume_copies_unused",
                 "Copies that a move or restore has replaced, or that wait to be deleted."},
+    [STANDBY_AT] = {"cais_volume_standby_current_timestamp_seconds",
+                    "The volume's standby copy has what was written until then."},
+    [STANDBY_LACKING] = {"cais_volume_standby_lacking",
+                         "1 if the volume should have a current standby copy, and has none."},
     [BACKED_UP_AT] = {"cais_volume_backup_last_success_timestamp_seconds",
                       "When the volume's newest successful backup started."},
     [BACKUP_DUE_AT] = {"cais_volume_backup_due_timestamp_seconds",
@@ -43,6 +51,7 @@ static const struct {
 
 struct count {
     struct txn *txn;
+    uint64_t now_ms;
     struct buffer lines[FAMILIES];
     size_t series[FAMILIES];
     uint64_t omitted;
@@ -98,6 +107,19 @@ static int add_copies(struct count *count, const Volume__Volume *volume)
     return err_up(scan.error);
 }
 
+static int add_standby(struct count *count, const Volume__Volume *volume)
+{
+    scope(text_free) char *problem = NULL;
+    enum standby_health health;
+    int r = standby_check(count->txn, volume, count->now_ms, &health, &problem);
+
+    if (standby_exists(volume))
+        add(count, STANDBY_AT, volume->standby->current_ms / 1000);
+    if (r == 0 && health != STANDBY_NOT_NEEDED && health != STANDBY_CURRENT)
+        add(count, STANDBY_LACKING, 1);
+    return err_up(r);
+}
+
 static void add_backups(struct count *count, const Volume__Volume *volume)
 {
     int64_t every_seconds = volume->backup_plan ? volume->backup_plan->every_seconds : 0;
@@ -128,6 +150,8 @@ static int add_volume(struct count *count, const Volume__Volume *volume)
     exposition_label(&count->labels, "cluster", count->cluster->name);
     exposition_label(&count->labels, "volume", volume->name);
     r = add_copies(count, volume);
+    if (r == 0)
+        r = add_standby(count, volume);
     add_backups(count, volume);
     if (volume->job) {
         exposition_label(&count->labels, "kind", job_kind_name(volume->job->kind));
@@ -139,7 +163,7 @@ static int add_volume(struct count *count, const Volume__Volume *volume)
 int volume_counts_collect(struct txn *txn, struct buffer *out)
 {
     scope(scan_fini) struct scan scan = scan_all(txn, &volume_table);
-    struct count count = {.txn = txn};
+    struct count count = {.txn = txn, .now_ms = clock_wall_ms()};
     Volume__Volume *volume;
 
     while (scan_next(&scan, &volume))

@@ -1,0 +1,144 @@
+"""With default settings, a volume follows drains and shutdowns, survives its machine, and returns to earlier states.
+
+The slow test takes E2E_FAULTS and CAIS_SEED. Use pytest -s to see its progress.
+"""
+import contextlib
+import json
+import os
+import random
+import sqlite3
+import time
+
+import pytest
+
+import standby_writers
+import volume_jobs
+import volume_writer
+from harness import wait_until
+from standby_writers import LAB, Writer, wait_all_back
+
+pytestmark = pytest.mark.skipif(bool(standby_writers.missing()), reason=standby_writers.missing() or "")
+
+
+@pytest.fixture
+def writers(lab):
+    """Creates writers, and stops them afterwards."""
+    made = []
+    yield lambda *words, **tags: made.append(Writer(lab, *words, **tags)) or made[-1]
+    wait_all_back(lab)
+    for writer in made:
+        with contextlib.suppress(writer.ecs.exceptions.ServiceNotActiveException):
+            writer.ecs.delete_service(service=writer.name, force=True)
+
+
+def last_number(path):
+    with contextlib.closing(sqlite3.connect(path / "db")) as db:
+        return db.execute("select max(n) from numbers").fetchone()[0]
+
+
+def test_a_drain_and_a_shutdown_move_both_volumes_to_another_zone_and_lose_nothing(lab, writers):
+    writer = writers("planned")
+    writer.wait_copied()
+    first, second = writer.worker(), writer.standby()
+    assert lab.workers()[first]["zone"] != lab.workers()[second]["zone"]
+    writer.drain()
+    writer.wait_copied()
+    assert (writer.worker(), writer.standby()) == (second, first)
+    writer.shut_down()
+    assert writer.worker() == first
+    assert [lost for lost, _, _ in writer.starts()] == [0, 0]
+
+
+def test_a_service_waits_for_its_dead_machine_until_the_command_that_it_shows(lab, writers):
+    writer = writers("asked")
+    writer.wait_copied()
+    copied = writer.show()["standbyCopy"]["currentAt"]
+    worker = writer.cut_power()
+    assert "cais volumes restore asked-data" in writer.cais("volumes", "show", "asked-data")
+    wait_until("the service says what it waits for", lambda: any(
+        "To continue from its standby copy" in event["message"] for event in lab.service("asked")["events"]))
+    assert writer.starts() == []
+    acknowledged = writer.lines()
+    assert "asked-log is restored" in writer.cais("volumes", "restore", "asked-data")
+    writer.wait_moved(worker)
+    assert writer.starts()[0][0] <= sum(line.time > copied for line in acknowledged)
+    wait_all_back(lab)
+    writer.wait_copied()
+    assert writer.copies()[worker] == "superseded" and writer.standby() != worker
+    assert last_number(lab.directory / worker / "volumes/asked-data") >= acknowledged[-1].number
+
+
+def test_with_the_tag_a_writer_that_is_cut_off_ends_before_its_successor_starts(lab, writers):
+    writer = writers("automatic", failover_after="8")
+    writer.wait_copied()
+    worker = writer.worker()
+    lab.cais("inject", "isolate", worker)
+    writer.wait_moved(worker)
+    lines = writer.lines()
+    second = max(at for at, line in enumerate(lines) if line.kind == "opened")
+    assert second > 0 and [line.number for line in lines[second:]] == list(range(lines[second].number, lines[-1].number + 1))
+
+
+def test_a_deleted_volume_comes_back_and_a_return_to_an_earlier_state_can_be_undone(lab, writers):
+    def states():
+        listed = json.loads(writer.cais("volumes", "history", "undone-data", "--json"))["states"]
+        return sorted({each for kept in listed for each in kept["times"]})
+
+    def path():
+        return lab.directory / writer.worker() / "volumes/undone-data"
+
+    writer = writers("undone")
+    writer.wait_copied()
+    writer.stop()
+    written = last_number(path())
+    writer.cais("volumes", "remove", "undone-data", "--yes")
+    wait_until("it is listed as deleted", lambda: any(
+        line.startswith("undone-data") and line.endswith("yes") for line in writer.cais("volumes", "history").splitlines()))
+    before_mistake = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    writer.cais("volumes", "restore", "undone-data", "--to", before_mistake)
+    assert last_number(path()) == written
+
+    kept = states()
+    wait_until("a later second has begun", lambda: time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()) > before_mistake)
+    (path() / "mistake").touch()
+    writer.cais("volumes", "restore", "undone-data", "--to", before_mistake)
+    assert not (path() / "mistake").exists() and last_number(path()) == written
+    newest = wait_until("the replaced data is listed", lambda: (now := states())[-1] > kept[-1] and now[-1])
+    writer.cais("volumes", "restore", "undone-data", "--to", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(newest)))
+    assert (path() / "mistake").exists()
+
+
+@pytest.mark.slow
+def test_databases_open_without_a_gap_after_seeded_faults_and_lose_commits_only_in_failovers(fresh_lab):
+    lab, draw = fresh_lab, random.Random(int(os.environ.get("CAIS_SEED", 1)))
+    lab.up(*LAB, "--disks")
+    writers = [Writer(lab, engine, engine) for engine in volume_writer.ENGINES if not standby_writers.missing(engine)]
+
+    def destroy(writer):
+        homeless = [each for each in writers if each.worker() == writer.worker()]
+        worker = writer.cut_power()
+        for each in homeless:
+            each.cais("volumes", "restore", each.volumes[0])
+            each.wait_moved(worker)
+        return homeless
+
+    faults = {"power cut": lambda writer: writer.cut_power() and None, "destroyed": destroy, "drain": Writer.drain, "shutdown": Writer.shut_down,
+              "standby's power cut": lambda writer: lab.cais("inject", "outage", writer.standby()) and None,
+              "agent killed": lambda writer: lab.cais("kill", worker := draw.choice([writer.worker(), writer.standby()])) and wait_until(
+                  "it is started", lambda: lab.cais("start", worker, check=False).returncode == 0) and None}
+    for number in range(int(os.environ.get("E2E_FAULTS", 20))):
+        for writer in writers:
+            writer.wait_writing()
+        for writer in writers:
+            wait_until("its copy is current", lambda: all(writer.show(index).get("standby") == "current" for index in (0, 1)))
+        counts = [len(writer.starts()) for writer in writers]
+        name, victim = draw.choice(sorted(faults)), draw.choice(writers)
+        volume_jobs.pause(draw.uniform(0, 1))
+        failed_over = faults[name](victim) or []
+        wait_all_back(lab)
+        for writer, count in zip(writers, counts):
+            writer.wait_writing()
+            for lost, lost_s, _ in writer.starts()[count:]:
+                assert lost_s <= 30 if writer in failed_over else lost == 0, f"fault {number}, {name}: {writer.name} lost {lost} commits"
+            writer.remove_old_copies()
+        print(f"{number}: {name} of {victim.name}: {victim.starts()[counts[writers.index(victim)]:]}", flush=True)

@@ -1,0 +1,404 @@
+/* Test how the managers place standby copies, and move, fail over and return volumes with them. */
+#include "server/api/volumes/departure.h"
+#include "server/api/volumes/standby/standby_target.h"
+#include "server/manager/features/volumes/standby_scan.h"
+#include "tests/unit/volume_job_world.h"
+
+enum { PORT = 4530, HOUR_MS = 60 * MINUTE_MS };
+
+#define GIB (UINT64_C(1) << 30)
+
+/* ---- the workers */
+
+static uint64_t unfit_seq; /* The worker on which no service could run, or 0. */
+
+/* Report a worker's directories, which are sorted and separated by spaces, with a store. Each
+ * volume in `kept` has the states of 1, 2 and 3 o'clock. */
+static void has_store(unsigned worker, const char *names, uint64_t free_bytes, const char *kept)
+{
+    scope(message_free) ProtobufCMessage *message = message_new(&volume__inventory__descriptor);
+    Volume__Inventory *inventory = (Volume__Inventory *)message;
+    scope(text_free) char *present = mem_string(names), *earlier = mem_string(kept);
+    char *rest;
+
+    inventory->index = w.index;
+    inventory->store = (Volume__Store *)message_new(&volume__store__descriptor);
+    inventory->store->free_bytes = free_bytes;
+    inventory->store->port = PORT + worker;
+    for (char *name = strtok_r(present, " ", &rest); name; name = strtok_r(NULL, " ", &rest)) {
+        ADD(inventory, directories, (void *)message_new(&volume__directory__descriptor));
+        inventory->directories[inventory->n_directories - 1]->name = mem_string(name);
+    }
+    for (char *name = strtok_r(earlier, " ", &rest); name; name = strtok_r(NULL, " ", &rest)) {
+        Volume__History *history = (void *)message_new(&volume__history__descriptor);
+
+        history->volume = mem_string(name);
+        for (uint64_t hour = 1; hour <= 3; hour++)
+            ADD(history, states_ms, hour * HOUR_MS);
+        ADD(inventory, histories, history);
+    }
+    send_inventory(worker, inventory);
+    ck_assert_done();
+}
+
+/* The result is valid until the next call. */
+static const Volume__SyncResponse *orders_of(unsigned worker)
+{
+    static Volume__SyncResponse *response;
+
+    message_free((ProtobufCMessage *)response);
+    response = (Volume__SyncResponse *)message_new(&volume__sync_response__descriptor);
+    ck_assert_int_eq(volume_orders_of_worker(w.txn, worker, response), 0);
+    return response;
+}
+
+/* Report a round for each of the worker's orders as a source. */
+static void run_rounds(unsigned worker, const char *problem)
+{
+    const Volume__SyncResponse *response = orders_of(worker);
+
+    for (size_t i = 0; i < response->n_standbys; i++) {
+        const Volume__StandbyOrder *order = response->standbys[i];
+        Volume__RoundResult round = VOLUME__ROUND_RESULT__INIT, *rounds[] = {&round};
+        Volume__Report report = VOLUME__REPORT__INIT;
+
+        round.volumes = order->volumes;
+        round.n_volumes = order->n_volumes;
+        round.target_seq = order->target_seq;
+        round.current_ms = *problem ? 0 : w.now_ms;
+        round.problem = (char *)problem;
+        round.is_target_full = strcmp(problem, "full") == 0;
+        report.rounds = rounds;
+        report.n_rounds = order->is_source ? 1 : 0;
+        send_report(worker, &report);
+    }
+}
+
+/* Complete the current step of a volume's job, which a worker runs. */
+static void complete_step_of(const char *name)
+{
+    const Volume__Job *job = volume_named(name)->job;
+    Volume__StepResult result = VOLUME__STEP_RESULT__INIT, *results[] = {&result};
+    Volume__Report report = VOLUME__REPORT__INIT;
+
+    ck_assert(job->from_state && job_actor(job) != 0);
+    result.volume = (char *)name;
+    result.job_id = job->id;
+    result.step = job->step;
+    result.state_ms = job->step == INSTALL && job->state_ms ? job->state_ms : w.now_ms;
+    report.results = results;
+    report.n_results = 1;
+    send_report((unsigned)job_actor(job), &report);
+}
+
+/* ---- the leader */
+
+static char *unfit(void *context, const uint64_t *service_seqs, size_t count, uint64_t worker_seq)
+{
+    (void)context, (void)service_seqs, (void)count;
+    return worker_seq == unfit_seq ? mem_string("too little memory is free") : NULL;
+}
+
+static void propose(ProtobufCMessage *request)
+{
+    Command__ChangeVolume body = COMMAND__CHANGE_VOLUME__INIT;
+    bool changes = true;
+
+    if (request->descriptor == &volume__place_standby__descriptor) {
+        body.request_case = COMMAND__CHANGE_VOLUME__REQUEST_PLACE_STANDBY;
+        ck_assert_int_eq(standby_target_choose(w.txn, &(struct job_fit){.obstacle = unfit},
+                                               w.now_ms, (Volume__PlaceStandby *)request, &changes),
+                         0);
+    } else if (request->descriptor == &operator__move_volume_request__descriptor) {
+        body.request_case = COMMAND__CHANGE_VOLUME__REQUEST_MOVE_VOLUME;
+    } else {
+        body.request_case = COMMAND__CHANGE_VOLUME__REQUEST_RESTORE_VOLUME;
+    }
+    body.place_standby = (Volume__PlaceStandby *)request; /* They share a union. */
+    if (changes)
+        APPLY(CHANGE_VOLUME, change_volume, &body);
+}
+
+/* Run as many scans as it takes to review every group, and return how many entries they logged. */
+static uint64_t lead(void)
+{
+    const uint64_t index = w.index;
+
+    for (uint64_t scan = 0; scan < 60; scan++) {
+        struct volume_commands commands = {0};
+
+        ck_assert_int_eq(standby_scan(w.txn, w.now_ms, scan, &commands), 0);
+        for (size_t i = 0; i < commands.count; i++) {
+            propose(commands.items[i]);
+            message_free(commands.items[i]);
+        }
+    }
+    return w.index - index;
+}
+
+static uint64_t target_of(const char *name)
+{
+    return volume_named(name)->standby->target_seq;
+}
+
+static const char *described(void)
+{
+    return read_json("DescribeVolume", "{'name':'data'}");
+}
+
+/* ---- setting up */
+
+/* "data" is on w1, and has a current standby copy on w2, the only worker in another zone. */
+static void standby_world_open(void)
+{
+    job_world_open();
+    has_store(W1, "data", GIB, "");
+    has_store(W2, "", GIB, "");
+    has_store(W3, "", 100 * GIB, "");
+    lead();
+    run_rounds(W1, "");
+}
+
+/* Add the service "pair" with the volumes "a" and "b", whose task 2 is on w1. */
+static void add_pair(void)
+{
+    add_service("pair", SHARED("a") "," SHARED("b"), MOUNT("a") "," MOUNT("b"), 2, W1);
+    has_store(W1, "a b data", GIB, "a b data");
+    lead();
+    run_rounds(W1, "");
+}
+
+static void drain(unsigned worker)
+{
+    call("DrainWorker", "{'name':'w%u'}", worker);
+    ck_assert_done();
+}
+
+/* ---- placement */
+
+TEST(a_standby_copy_is_in_another_zone_and_both_workers_know_each_other)
+{
+    const Volume__StandbyOrder *order = orders_of(W1)->standbys[0];
+
+    ck_assert(order->is_source && order->port == PORT + W2);
+    ck_assert_str_eq(order->peer_key, "key2");
+    order = orders_of(W2)->standbys[0];
+    ck_assert(!order->is_source);
+    ck_assert_str_eq(order->peer_key, "key1");
+    ck_assert_str_eq(order->volumes[0], "data");
+    ck_assert_uint_eq(orders_of(W3)->n_standbys, 0);
+    ck_assert_contains(described(), "'standby':'current'");
+    ck_assert_uint_eq(lead(), 0);
+}
+
+TEST(the_volumes_of_a_task_are_one_group_and_others_are_not_in_it)
+{
+    uint64_t group;
+
+    add_pair();
+    group = volume_named("a")->standby->group;
+    ck_assert_uint_eq(volume_named("b")->standby->group, group);
+    ck_assert_uint_ne(data()->standby->group, group);
+    end_task(W1, 2);
+    ck_assert_uint_eq(lead(), 0);
+}
+
+TEST(a_cache_has_no_standby_copy_and_no_finding)
+{
+    add_service("cache",
+                "{'name':'cache','dockerVolumeConfiguration':{'scope':'shared','labels':{'cais."
+                "standby':'off'}}}",
+                MOUNT("cache"), 2, W1);
+    has_store(W1, "cache data", GIB, "");
+    lead();
+    ck_assert_ptr_null(volume_named("cache")->standby);
+    end_task(W1, 2);
+    lead();
+    ck_assert_lacks(read_json("DescribeVolume", "{'name':'cache'}"), "standby");
+}
+
+TEST(a_lost_target_is_replaced_only_after_a_new_copy_would_have_been_made)
+{
+    lose_worker(W2);
+    lead();
+    ck_assert_uint_eq(target_of("data"), W2);
+    ck_assert_contains(described(), "w2, which keeps it, is not connected");
+    w.now_ms += 2 * MINUTE_MS;
+    lead();
+    ck_assert_uint_eq(target_of("data"), W3);
+    ck_assert_contains(described(), "'standby':'starting'");
+    ck_assert_uint_eq(orders_of(W2)->n_standbys, 0);
+}
+
+TEST(a_full_target_is_replaced_by_one_with_space_and_otherwise_kept)
+{
+    has_store(W3, "", 1000, "");
+    run_rounds(W1, "full");
+    lead();
+    ck_assert_uint_eq(target_of("data"), W2);
+    ck_assert_contains(described(), "'standby':'behind'");
+    has_store(W3, "", GIB, "");
+    lead();
+    ck_assert_uint_eq(target_of("data"), W3);
+}
+
+TEST(a_standby_copy_is_never_given_up_while_the_volume_is_out_of_reach)
+{
+    lose_worker(W1);
+    lose_worker(W2);
+    w.now_ms += 24 * HOUR_MS;
+    ck_assert_uint_eq(lead(), 0);
+    ck_assert_uint_eq(orders_of(W2)->n_standbys, 1);
+}
+
+TEST(a_copy_without_reports_is_not_current)
+{
+    w.now_ms += 2 * MINUTE_MS;
+    ck_assert_contains(described(), "Its standby copy is 2m old");
+}
+
+/* ---- drains */
+
+TEST(a_drain_moves_a_group_in_one_command_and_the_workers_swap_their_roles)
+{
+    add_pair();
+    drain(W1);
+    lead();
+    ck_assert_uint_eq(volume_named("a")->job->id, volume_named("b")->job->id);
+    complete_step_of("a");
+    complete_step_of("b");
+    ck_assert(volume_is_locked(volume_named("a")));
+    end_task(W1, 2);
+    for (int step = FINISH; step <= INSTALL; step++) {
+        complete_step_of("a");
+        complete_step_of("b");
+    }
+    ck_assert_uint_eq(volume_named("a")->standby->source_seq, W2);
+    ck_assert_uint_eq(target_of("b"), W1);
+    ck_assert_uint_eq(volume_named("a")->standby->group, volume_named("b")->standby->group);
+}
+
+TEST(the_old_worker_gets_no_states_until_it_has_deleted_its_copy)
+{
+    drain(W1);
+    lead();
+    complete_step_of("data");
+    end_task(W1, 1);
+    complete_step_of("data");
+    complete_step_of("data");
+    ck_assert_copies("w1:removing w2:present");
+    ck_assert_uint_eq(orders_of(W2)->standbys[0]->port, 0);
+    has_store(W1, "", GIB, "");
+    ck_assert_uint_eq(orders_of(W2)->standbys[0]->port, PORT + W1);
+}
+
+TEST(a_drain_first_copies_to_a_worker_on_which_the_tasks_can_run)
+{
+    unfit_seq = W2;
+    drain(W1);
+    lead();
+    ck_assert(target_of("data") == W3 && !data()->job);
+    run_rounds(W1, "");
+    lead();
+    ck_assert_uint_eq(data()->job->target_seq, W3);
+}
+
+/* ---- failovers */
+
+TEST(a_lost_worker_is_waited_for_until_the_operator_restores)
+{
+    lose_worker(W1);
+    w.now_ms += 30 * 1000;
+    ck_assert_uint_eq(lead(), 0);
+    ck_assert_contains(described(), "on w2 with `cais volumes restore data`. It has what was "
+                                    "written until 30s ago");
+    call("RestoreVolume", "{'name':'data','automatic':true}");
+    ck_assert_refused_with("nothing has asked for a failover");
+    call("RestoreVolume", "{'name':'data'}");
+    ck_assert_done();
+    ck_assert_uint_eq(orders_of(W2)->n_standbys, 0);
+    stop_task(id_of(1), "locked");
+    lose_worker(W1); /* The leader repeats that for a task that is to stop. */
+    complete_step_of("data");
+    ck_assert_copies("w1:superseded w2:present");
+}
+
+TEST(a_worker_with_newer_data_does_not_become_the_target)
+{
+    lose_worker(W1);
+    call("RestoreVolume", "{'name':'data'}");
+    stop_task(id_of(1), "locked");
+    lose_worker(W1); /* The leader repeats that for a task that is to stop. */
+    complete_step_of("data");
+    rejoin(W1);
+    has_store(W1, "data", 1000 * GIB, "");
+    lead();
+    ck_assert_uint_eq(target_of("data"), W3);
+    ck_assert_copies("w1:superseded w2:present");
+}
+
+TEST(removing_the_worker_fails_over)
+{
+    lose_worker(W1);
+    call("RemoveWorker", "{'name':'w1','abandonVolumes':true}");
+    lead();
+    complete_step_of("data");
+    ck_assert_copies("w2:present");
+}
+
+TEST(the_worker_with_all_that_is_left_cannot_be_removed_in_passing)
+{
+    Operator__RemoveWorkerRequest request = OPERATOR__REMOVE_WORKER_REQUEST__INIT;
+    Command__Problem *problem = NULL;
+
+    request.name = "w2";
+    ck_assert_int_eq(departure_check(w.txn, &request.base, &problem), 0);
+    ck_assert_ptr_null(problem);
+    lose_worker(W1);
+    ck_assert_int_eq(departure_check(w.txn, &request.base, &problem), 0);
+    ck_assert_contains(problem->text, "the standby copy of the volume data");
+    problem_free(problem);
+}
+
+TEST(a_connected_worker_is_not_replaced_by_its_standby_copy)
+{
+    call("RestoreVolume", "{'name':'data'}");
+    ck_assert_refused_with("cannot restore");
+}
+
+/* ---- earlier states */
+
+TEST(a_return_takes_the_whole_group_to_the_newest_state_before_the_time)
+{
+    add_pair();
+    has_store(W2, "", GIB, "a b data");
+    call("RestoreVolume", "{'name':'a','time':9000}");
+    ck_assert_done();
+    ck_assert_ptr_null(data()->job);
+    ck_assert_uint_eq(volume_named("a")->job->target_seq, W1);
+    ck_assert_uint_eq(volume_named("a")->job->state_ms, 2 * HOUR_MS);
+    ck_assert_uint_eq(volume_named("b")->job->state_ms, 2 * HOUR_MS);
+}
+
+TEST(a_return_can_leave_the_others_alone_and_needs_a_state_that_old)
+{
+    add_pair();
+    call("RestoreVolume", "{'name':'a','time':3599}");
+    ck_assert_refused_with("no connected worker has a state that old");
+    call("RestoreVolume", "{'name':'a','time':3600,'alone':true}");
+    ck_assert_done();
+    ck_assert_ptr_null(volume_named("b")->job);
+}
+
+TEST(a_deleted_volume_is_listed_and_comes_back)
+{
+    has_store(W3, "", GIB, "gone");
+    ck_assert_contains(read_json("ListVolumeStates", "{}"),
+                       "'name':'gone','cluster':'default','worker':'w3','isDeleted':true");
+    call("RestoreVolume", "{'name':'gone','time':99999}");
+    ck_assert_done();
+    complete_step_of("gone");
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'gone'}"), "'state':'present'");
+}
+
+SUITE(.set_up = standby_world_open, .tear_down = world_close);
