@@ -121,6 +121,8 @@ static struct harm outage_of(const struct deployment *deployment)
     const struct volume *first = volumes_on_workers(&deployment->volumes);
     const char *volume = first ? first->name : NULL;
 
+    if (deployment->service->tags.failover_ms != 0)
+        return (struct harm){.kind = HARM_AWAITS_LEASE};
     if (volume && deployment->policy == VOLUMES_HOLD)
         return (struct harm){.kind = HARM_HELD, .volume = volume};
     if (deployment->service->tags.lost_after_ms == SERVICE_TAG_NEVER)

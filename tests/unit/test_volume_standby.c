@@ -1,5 +1,6 @@
 /* Test how the managers place standby copies, and move, fail over and return volumes with them. */
 #include "server/api/volumes/departure.h"
+#include "server/api/volumes/standby/standby.h"
 #include "server/api/volumes/standby/standby_target.h"
 #include "server/manager/features/volumes/standby_scan.h"
 #include "tests/unit/volume_job_world.h"
@@ -237,7 +238,9 @@ TEST(a_full_target_is_replaced_by_one_with_space_and_otherwise_kept)
     lead();
     ck_assert_uint_eq(target_of("data"), W2);
     ck_assert_contains(described(), "'standby':'behind'");
-    has_store(W3, "", GIB, "");
+    has_store(W3, "", GIB, ""); /* No more than the full one has. */
+    ck_assert_uint_eq(lead(), 0);
+    has_store(W3, "", 2 * GIB, "");
     lead();
     ck_assert_uint_eq(target_of("data"), W3);
 }
@@ -301,6 +304,20 @@ TEST(a_drain_first_copies_to_a_worker_on_which_the_tasks_can_run)
     run_rounds(W1, "");
     lead();
     ck_assert_uint_eq(data()->job->target_seq, W3);
+}
+
+TEST(a_shutdown_does_not_wait_for_a_volume_that_cannot_move)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    bool has_moves;
+
+    has_store(W3, "data", GIB, "");
+    drain(W1);
+    lead();
+    ck_assert_contains(described(), "both have a copy");
+    ck_assert_int_eq(table_worker(w.txn, W1, &worker), 0);
+    ck_assert_int_eq(standby_moves_remain(w.txn, worker, w.now_ms + 3000, &has_moves), 0);
+    ck_assert(!has_moves);
 }
 
 /* ---- failovers */

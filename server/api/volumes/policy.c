@@ -11,29 +11,37 @@
 #include "server/model/task/volume.h"
 
 static void add_names(const Ecs__RegisterTaskDefinitionRequest *spec, enum volume_use use,
-                      struct mounted *out)
+                      bool omits_caches, struct mounted *out)
 {
     for (size_t i = 0; i < spec->n_volumes && out->count < LIMIT_VOLUMES; i++) {
         const Ecs__Volume *volume = spec->volumes[i];
         size_t at = 0;
 
-        if (!volume_is_shared(volume) || volume_use(spec, volume) != use)
+        if (!volume_is_shared(volume) || volume_use(spec, volume) != use ||
+            (omits_caches && volume_is_cache(volume)))
             continue;
         while (at < out->count && strcmp(out->names[at], volume->name) != 0)
             at++;
-        if (at == out->count)
-            out->names[out->count++] = volume->name;
+        if (at < out->count)
+            continue;
+        out->volumes[out->count] = volume;
+        out->names[out->count++] = volume->name;
     }
 }
 
 void mounted_of(const State__TaskDefinition *definition, struct mounted *out)
 {
+    bool has_lasting;
+
     out->count = out->written_count = 0;
     if (!definition || !definition->spec)
         return;
-    add_names(definition->spec, VOLUME_WRITTEN, out);
+    add_names(definition->spec, VOLUME_WRITTEN, true, out);
+    has_lasting = out->count > 0;
+    if (!has_lasting)
+        add_names(definition->spec, VOLUME_WRITTEN, false, out);
     out->written_count = out->count;
-    add_names(definition->spec, VOLUME_READ, out);
+    add_names(definition->spec, VOLUME_READ, has_lasting, out);
 }
 
 /* Nothing can hold a service on Fargate (ecs/service/tag_rules.c). */

@@ -8,9 +8,11 @@
 #include "server/model/task/service_tags.h"
 #include "storage/env/env.h"
 
-/* The shared volumes that a definition mounts; the written ones first. Borrows their names. */
+/* The shared volumes that a definition mounts; the written ones first. Borrows from the definition.
+ * Caches are omitted if it writes to another volume, since the task must be able to follow that. */
 struct mounted {
     const char *names[LIMIT_VOLUMES];
+    const Ecs__Volume *volumes[LIMIT_VOLUMES];
     size_t count;
     size_t written_count;
 };

@@ -138,14 +138,15 @@ struct consent {
 static int add_service_consent(struct txn *txn, uint64_t service_seq, struct consent *consent)
 {
     scope(service_record_free) State__Service *service = NULL;
+    enum service_volumes volumes;
     int r = table_service(txn, service_seq, &service);
 
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
-    const struct service_tags tags = service_tags_of(service->spec);
-
-    /* FAILOVER */
-    consent->is_refused |= tags.volumes == VOLUMES_PREFER || tags.volumes == VOLUMES_ANY;
+    volumes = service_tags_of(service->spec).volumes;
+    if (policy_failover_ms(service) > consent->delay_ms)
+        consent->delay_ms = policy_failover_ms(service);
+    consent->is_refused |= volumes == VOLUMES_PREFER || volumes == VOLUMES_ANY;
     return 0;
 }
 

@@ -32,7 +32,9 @@ struct search {
     State__Worker *source;
     Volume__Standby *present; /* Of the volume whose standby copy has most to lose; or NULL. */
     uint64_t present_bytes, size_bytes;
-    bool is_uniform; /* All volumes have this Standby's group. */
+    uint64_t needed_bytes; /* The free space that a new target must have. */
+    char *obstacle;        /* Why a volume could not be moved to any worker, or NULL. */
+    bool is_uniform;       /* All volumes have this Standby's group. */
     struct job_ties ties;
     struct seq_set superseded; /* Workers with data that a failover would have to delete. */
     struct choice best;
@@ -45,6 +47,7 @@ static void search_fini_scoped(struct search *search)
     job_ties_fini(&search->ties);
     seq_set_fini(&search->superseded);
     free(search->best.obstacle);
+    free(search->obstacle);
 }
 
 /* ---- the group */
@@ -85,6 +88,10 @@ static int add_volume(struct search *search, uint64_t volume_seq)
         if (sites.items[i].copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED ||
             copy_is_usable(sites.items[i].copy))
             seq_set_add(&search->superseded, sites.items[i].copy->worker_seq);
+    if (!search->obstacle)
+        search->obstacle = job_volume_obstacle(
+            &(Volume__Job){.kind = VOLUME__JOB_KIND__JOB_MOVE, .source_seq = search->source->seq},
+            &sites);
     search->size_bytes += source->copy->size_bytes;
     note_standby(search, volume, source->copy->size_bytes);
     return 0;
@@ -142,9 +149,7 @@ static int rank(const struct search *search, const State__Worker *worker,
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     takes_tasks = usage->connected && !is_drained(worker) && zone == STATE__ZONE_STATUS__ZONE_OPEN;
-    if (!is_present &&
-        (!takes_tasks ||
-         store->free_bytes < search->size_bytes + search->size_bytes / 4 + SPARE_BYTES))
+    if (!is_present && (!takes_tasks || store->free_bytes < search->needed_bytes))
         return 0;
     *out = (struct choice){
         .worker_seq = worker->seq,
@@ -203,13 +208,29 @@ static bool stays(const struct search *search)
     if (is_drained(search->source))
         return ranks[RUNS_TASKS];
     return (ranks[RUNS_TASKS] && ranks[IS_APART]) ||
-           (search->present->current_ms && search->now_ms < search->present->since_ms + SETTLE_MS);
+           search->now_ms < search->present->since_ms + SETTLE_MS;
+}
+
+/* A worker is full with some space left, so the successor of a full target needs more than that. */
+static int measure_need(struct search *search)
+{
+    scope(store_record_free) Volume__Store *store = NULL;
+    int r = search->present && search->present->is_target_full
+                ? table_get(search->txn, &volume_store_table,
+                            key_number(search->present->target_seq), &store)
+                : 0;
+
+    search->needed_bytes =
+        search->size_bytes + search->size_bytes / 4 + SPARE_BYTES + (store ? store->free_bytes : 0);
+    return r < 0 ? err_up(r) : 0;
 }
 
 static int find_target(struct search *search)
 {
-    int r = search->present ? consider(search, search->txn, search->present->target_seq) : 0;
+    int r = measure_need(search);
 
+    if (r == 0 && search->present)
+        r = consider(search, search->txn, search->present->target_seq);
     if (r < 0 || (search->best.worker_seq && stays(search)))
         return err_up(r);
     return err_up(
@@ -248,7 +269,9 @@ int standby_target_choose(struct txn *txn, const struct job_fit *fit, uint64_t n
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     command->target_seq = search.best.worker_seq;
-    text_set(&command->obstacle, search.best.obstacle ? search.best.obstacle : "");
+    if (!search.obstacle)
+        search.obstacle = steal(search.best.obstacle);
+    text_set(&command->obstacle, search.obstacle ? search.obstacle : "");
     text_set(&command->problem, command->target_seq ? "" : why_none(&search));
     *out_changes = command->is_new_group || differs(&search, command);
     return 0;

@@ -121,7 +121,8 @@ static void report_harm(void *context, const struct harm *harm)
                                "It is exclusive, so a second task could damage its data. A shorter "
                                "cais:lease shortens the outage."},
         [HARM_HELD] = {"would be down until the zone returns, since it is held by the volume ",
-                       "Back the volume up, or replicate the data (docs/guides/databases.md)."},
+                       "`cais volumes restore` would continue from its standby copy. To have that "
+                       "done by itself, tag the service cais:failover-after=30."},
         [HARM_EMPTY_VOLUME] = {"would start elsewhere without the data of the volume ",
                                "If the data matters, tag the service cais:volumes=hold."},
         [HARM_NEVER_REPLACED] = {"would be down until the zone returns: cais:lost-after is never",
