@@ -8,6 +8,7 @@
 #include "server/base/text.h"
 #include "server/machine_checks/inspect.h"
 #include "server/migrations/worker/kept_access.h"
+#include "server/worker/images/image_files.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/worker_options.h"
 
@@ -66,6 +67,13 @@ char *machine_access_set_defaults(struct worker_options *options)
     for (enum host_kind kind = 0; kind < HOST_KINDS && has_containers(options); kind++)
         default_to(options, host_access_setting(kind), in_lab ? "all" : "none",
                    &options->allow[kind]);
+    if (has_containers(options))
+        default_to(options, IMAGE_PATHS_SETTING, in_lab ? "all" : "none",
+                   &options->images.allowed_paths);
+    if (options->images.allowed_paths && !image_paths_are_valid(options->images.allowed_paths))
+        return mem_format("--" IMAGE_PATHS_SETTING
+                          ": \"%s\" is not a list of absolute paths without colons, all, or none",
+                          options->images.allowed_paths);
     return check_process_user(options);
 }
 

@@ -8,8 +8,8 @@
 
 struct worker_options;
 
-/* Set `runtime`, `process_user` and `allow` where the operator has not. Tasks are then containers
- * that get nothing of the machine, except in a lab and for what an upgrade has kept
+/* Set `runtime`, `process_user` and the `allow-` settings where the operator has not. Tasks are
+ * then containers that get nothing of the machine, except in a lab and for what an upgrade has kept
  * (server/migrations/worker/kept_access.h). Return NULL, or an error message that the caller
  * frees. */
 char *machine_access_set_defaults(struct worker_options *options);

@@ -659,6 +659,10 @@ const struct flag worker_flags[] = {
     {"allow-capabilities", "NAME,…",
      "with --runtime runc: capabilities that tasks may add to Docker's default 14, or all [none]",
      FIELD(allow[HOST_CAPABILITY])},
+    {"allow-image-paths", "PATH,…",
+     "with --runtime runc: paths (including everything below them) of oci: and docker-archive: "
+     "images that tasks may use although not every user may read them, or all [none]",
+     FIELD(images.allowed_paths)},
     {"user-namespaces", "auto|off",
      "with --runtime runc: run containers in user namespaces if available, so that root in a "
      "container is unprivileged on the machine [auto]",

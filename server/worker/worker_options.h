@@ -65,7 +65,7 @@ struct worker_options {
     struct host_policy host_policy;
     /* The settings that apply because an upgrade has kept them, as lines, and their values. */
     struct buffer kept_settings;
-    char *kept_values[HOST_KINDS + 2];
+    char *kept_values[HOST_KINDS + 3];
     size_t kept_count;
     struct image_options images;
     struct proxy_options proxy;

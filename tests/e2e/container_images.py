@@ -18,9 +18,11 @@ import pathlib
 import shutil
 import signal
 import socket
+import stat
 import subprocess
 import sys
 import tarfile
+import tempfile
 import time
 
 HANG_S = 120 * float(os.environ.get("CAIS_PATIENCE", "1"))  # As in harness.py, which would need boto3.
@@ -69,6 +71,14 @@ def busybox_layer():
                  ("bin", "dev", "etc", "proc", "root", "srv", "sys", "tmp", "var"))
 
 
+def publish(path):
+    """Let every user reach a path in a temporary directory, because workers refuse other images by default."""
+    for parent in pathlib.Path(path).resolve().parents:
+        if pathlib.Path(tempfile.gettempdir()).resolve() in parent.parents and not parent.stat().st_mode & stat.S_IXOTH:
+            parent.chmod(parent.stat().st_mode | stat.S_IXOTH)
+    return path
+
+
 def make_image(path, config=None, layers=(), tag="latest"):
     """An OCI layout of busybox with more layers on top. `config`: members of the image's "config" (Cmd, Env, User ...)."""
     path = pathlib.Path(path)
@@ -93,7 +103,7 @@ def make_image(path, config=None, layers=(), tag="latest"):
     manifest["annotations"] = {"org.opencontainers.image.ref.name": tag}
     (path / "oci-layout").write_text('{"imageLayoutVersion": "1.0.0"}')
     (path / "index.json").write_text(json.dumps({"schemaVersion": 2, "manifests": [manifest]}))
-    return f"oci:{path}:{tag}"
+    return f"oci:{publish(path)}:{tag}"
 
 
 def make_archive(path, config):
@@ -103,7 +113,7 @@ def make_archive(path, config):
                  "config": {**CONFIG, **config}, "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(tar).hexdigest()]}}
     pathlib.Path(path).write_bytes(layer({"layer.tar": tar, "config.json": json.dumps(described),
                                           "manifest.json": json.dumps([{"Config": "config.json", "Layers": ["layer.tar"]}])}))
-    return f"docker-archive:{path}"
+    return f"docker-archive:{publish(path)}"
 
 
 def extend_image(base, path, config, tar):
@@ -127,7 +137,7 @@ def extend_image(base, path, config, tar):
     manifest["config"] |= write(json.dumps(described).encode())
     index["manifests"][0] |= write(json.dumps(manifest).encode())
     (path / "index.json").write_text(json.dumps(index))
-    return f"oci:{path}:latest"
+    return f"oci:{publish(path)}:latest"
 
 
 def digest_of(layout):

@@ -97,27 +97,30 @@ def test_containers_get_nothing_of_the_machine_except_what_an_upgrade_finds_in_u
         pytest.skip(missing)
 
     def check(cluster):
-        image = container_images.make_image(cluster.path / "image")
+        image, private = (container_images.make_image(cluster.path / name) for name in ("image", "private"))
+        (cluster.path / "private").chmod(0o700)
 
         def mounting(name):
             return {"image": image, "volumes": [{"name": "v", "host": {"sourcePath": f"{cluster.path}/{name}"}}],
                     "mountPoints": [{"sourceVolume": "v", "containerPath": "/v"}]}
 
-        cluster.restart("--allow-host-paths", "all")
+        cluster.restart("--allow-host-paths", "all", "--allow-image-paths", "all")
         assert "allow-host-paths includes all" in cluster.findings("--production")
-        service = cluster.start_task("exec sleep 600", stopTimeout=2, **mounting("data"))
+        service = cluster.start_task("exec sleep 600", stopTimeout=2, **mounting("data") | {"image": private})
         cluster.await_status(service, "RUNNING")
 
         (cluster.path / "w9/confined").unlink()
         for _ in range(2):  # The second start reads what the first has kept.
             cluster.restart("--runtime", "runc")
-            assert cluster.run("touch /v/file", **mounting("data")) == 0
+            assert cluster.run("touch /v/file", **mounting("data") | {"image": private}) == 0
         assert "does not allow" in cluster.run("true", **mounting("m1"))
-        assert f"kept the setting allow-host-paths = {cluster.path}/data" in cluster.findings()
+        for kept in (f"allow-host-paths = {cluster.path}/data", f"allow-image-paths = {cluster.path}/private"):
+            assert f"kept the setting {kept}" in cluster.findings()
 
         (cluster.path / "w9/upgrade.conf").unlink()
         cluster.restart()
         assert "does not allow" in cluster.run("true", **mounting("data"))
+        assert "allow-image-paths" in cluster.run("true", image=private) and cluster.run("true", image=image) == 0
         assert "does not allow" in cluster.run("true", image=image, linuxParameters={"capabilities": {"add": ["SYS_ADMIN"]}})
         assert cluster.findings("--production") == ""
         cluster.await_status(service, "RUNNING")

@@ -1,4 +1,5 @@
 /* Tests for who may use a stored image. */
+#include "server/system/program.h"
 #include "tests/unit/image_world.h"
 
 #define REGISTRY "127.0.0.1:1" /* Nothing listens there: the fake skopeo responds for it. */
@@ -142,6 +143,54 @@ TEST(a_local_image_is_not_read_from_the_store_or_from_tasks, .rows = ROWS(privat
     text_free(reference);
     reference = mem_format("oci:%s/volumes-l", world);
     expect_motd(reference, "hello");
+}
+
+/* Each row has a command that runs in a world with the public layouts "a/l" and "other". */
+static const struct {
+    const char *command, *setting;
+    bool is_allowed;
+} local_images[] = {
+    {"true", "none", true},
+    {"chmod 700 a", "none", false},
+    {"chmod 700 a", "all", true},
+    {"chmod 700 a", "/nowhere, WORLD/a", true},
+    {"chmod 700 a", "WORLD/other", false},
+    {"chmod 700 a; rm -r a/l", "none", false}, /* Whether it exists is private too. */
+    {"chmod 600 a/l/index.json", "none", false},
+    {"chmod 600 a/l/blobs/sha256/*", "none", false},
+    {"chmod 700 other; rm -r a/l; ln -s ../other a/l", "WORLD/a", false},
+    {"chmod 700 other; rm -r a/l/blobs; ln -s ../../other/blobs a/l", "none", false},
+};
+
+TEST(a_local_image_must_be_public_or_allowed, .rows = ROWS(local_images))
+{
+    const char *setting = local_images[_i].setting, *mark = strstr(setting, "WORLD");
+    scope(text_free) char *paths =
+        mark ? mem_format("%.*s%s%s", (int)(mark - setting), setting, world, mark + strlen("WORLD"))
+             : mem_string(setting);
+    scope(text_free) char *command = mem_format(
+        "cd %s && chmod -R a+rX a other && chmod a+x . && %s", world, local_images[_i].command);
+    scope(text_free) char *reference = NULL, *problem = NULL;
+    Oci__Settings settings = OCI__SETTINGS__INIT;
+    Oci__Image *image;
+
+    world_mkdir("a");
+    reference = world_layout("a/l", NO_CONFIG, plain, 1);
+    free(world_layout("other", NO_CONFIG, plain, 1));
+    ck_assert_int_eq(
+        program_run(&(struct program){.argv = (const char *[]){"sh", "-c", command, NULL},
+                                      .timeout_ms = HANG_MS},
+                    NULL, &problem),
+        0);
+    ck_assert_ptr_null(problem);
+    settings.allowed_paths = paths;
+    ck_assert_int_eq(image_configure(world, &settings), 0);
+    if (local_images[_i].is_allowed) {
+        expect_motd(reference, "hello");
+        return;
+    }
+    problem = world_acquire(reference, TASK, &image);
+    ck_assert_msg(problem && strstr(problem, "allow-image-paths"), "%s", problem);
 }
 
 SUITE(.set_up = image_world_setup, .tear_down = image_world_teardown, .skip = image_world_missing);

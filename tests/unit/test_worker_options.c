@@ -91,6 +91,7 @@ static const struct {
     {"insecure-registry = a:1,b:2", ":1: ", "repeat the setting"},
     {"allow-host-paths = /a\nallow-host-paths = /b", ":2: ", "worker.conf:1: write one line"},
     {"\nallow-host-paths = /a, b", ":2: ", "\"b\" is not"},
+    {"\nallow-image-paths = /a, b", ":2: ", "is not a list of absolute paths"},
     {"cpu = 4", ":1: ", "4096 for 4 cores"},
     {"memory = 16", ":1: ", "4096 for 4 GiB"},
     {"memory = 4G", ":1: ", "in MiB without a unit"},

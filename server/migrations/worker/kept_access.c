@@ -8,6 +8,8 @@
 #include "server/base/text.h"
 #include "server/system/directory_lock.h"
 #include "server/system/settings.h"
+#include "server/worker/images/image_files.h"
+#include "server/worker/images/image_reference.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/spec/host_policy.h"
 #include "storage/files/file.h"
@@ -19,7 +21,17 @@ enum { KEPT_ITEMS_MAX = 6 }; /* For each kind. Each item needs one of the worker
 struct host_use {
     const char *dir;
     struct host_items items;
+    struct host_items images; /* The paths of local images that are not public. */
 };
+
+static void add_use_of_image(struct host_use *use, const char *image)
+{
+    scope(image_reference_fini) struct image_reference reference = {0};
+
+    if (image && image_reference_parse(image, &reference) && reference.path &&
+        !image_file_is_public(reference.path))
+        host_items_add(&use->images, HOST_PATH, reference.path);
+}
 
 static void add_use_of_task(void *context, const char *task_id)
 {
@@ -39,6 +51,8 @@ static void add_use_of_task(void *context, const char *task_id)
         if (spec->containers[i]->definition)
             containers[whole.n_container_definitions++] = spec->containers[i]->definition;
     host_access_requests(&whole, &use->items);
+    for (size_t i = 0; i < whole.n_container_definitions; i++)
+        add_use_of_image(use, containers[i]->image);
     supervise__spec__free_unpacked(spec, NULL);
 }
 
@@ -85,7 +99,10 @@ static char *value_in_use(const char *dir, const char *setting)
     for (enum host_kind kind = 0; kind < HOST_KINDS && use.items.count > 0; kind++)
         if (strcmp(setting, host_access_setting(kind)) == 0)
             value = list_of_kind(&use.items, kind);
+    if (strcmp(setting, IMAGE_PATHS_SETTING) == 0 && use.images.count > 0)
+        value = list_of_kind(&use.images, HOST_PATH);
     host_items_fini(&use.items);
+    host_items_fini(&use.images);
     return value;
 }
 

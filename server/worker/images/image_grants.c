@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/sha.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -94,37 +93,4 @@ int image_admit(const char *dir, const struct image_request *request, const Oci_
         return err_new(-errno);
     own = own_grant(&source, directory);
     return err_up(write_grant(directory, own));
-}
-
-/* ---- local files */
-
-static bool is_below(const char *real_path, const char *directory)
-{
-    scope(text_free) char *real = realpath(directory, NULL);
-
-    return real && text_starts_with(real_path, real) && strchr("/", real_path[strlen(real)]);
-}
-
-static bool is_private(const struct image_store *store, const char *path)
-{
-    scope(text_free) char *real = realpath(path, NULL);
-    scope(text_free) char *volumes = mem_format("%s/volumes", store->dir);
-    scope(text_free) char *tasks = mem_format("%s/tasks", store->dir);
-
-    return real && (is_below(real, store->path) || is_below(real, volumes) ||
-                    is_below(real, tasks) || is_below(real, "/proc"));
-}
-
-/* Each step is checked, because a link that a task has made may lead out again, and may change. */
-bool image_path_is_private(const struct image_store *store, const char *path)
-{
-    for (const char *end = path; *end;) {
-        scope(text_free) char *prefix = NULL;
-
-        end = strchrnul(end + 1, '/');
-        prefix = mem_format("%.*s", (int)(end - path), path);
-        if (is_private(store, prefix))
-            return true;
-    }
-    return false;
 }

@@ -135,9 +135,9 @@ int image_grant(const struct image_source *source, const char *directory);
 /* Return whether the image is stored, and the request may use it without querying the source. */
 bool image_is_granted(const struct image_source *source, const char *hex);
 
-/* Return whether the absolute path of a local image leads through the store or through tasks'
- * files. Links in such a layout could give it the blobs of any stored image. */
-bool image_path_is_private(const struct image_store *store, const char *path);
+/* Return NULL if tasks may use the local image at this absolute path (image_files.h), or else an
+ * error message that the caller frees. */
+char *image_file_refusal(const struct image_store *store, const char *path);
 
 /* ---- progress of a pull */
 

@@ -74,6 +74,8 @@ int image_options_save(const struct image_options *options, const struct proxy_o
     settings.unpacked_limit = (uint64_t)options->limit_gb << 30;
     settings.keep_free_percent = options->free_percent;
     settings.keep_unused_s = (uint64_t)options->keep_s;
+    if (options->allowed_paths)
+        settings.allowed_paths = (char *)options->allowed_paths;
     if (proxy->url)
         settings.outgoing_proxy = (char *)proxy->url;
     if (proxy->direct)

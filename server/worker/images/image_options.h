@@ -13,7 +13,8 @@ enum { INSECURE_REGISTRIES_MAX = 32 };
 /* The flags' values; zero if not given. */
 struct image_options {
     const char *behavior;
-    const char *auth_file; /* May be NULL. */
+    const char *auth_file;     /* May be NULL. */
+    const char *allowed_paths; /* As in image_files.h. */
     const char *insecure[INSECURE_REGISTRIES_MAX];
     size_t insecure_count;
     unsigned pulls, limit_gb, free_percent;

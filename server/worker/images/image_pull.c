@@ -330,10 +330,9 @@ int image_acquire(const char *dir, const struct image_request *request, Oci__Ima
         problem = mem_format("invalid reference format: %s", request->reference);
         r = IMAGE_REFUSED;
     }
-    if (r == 0 && pull.reference.path && image_path_is_private(&pull.store, pull.reference.path)) {
-        problem = mem_format("%s is among the files of the worker or its tasks: copy it elsewhere",
-                             pull.reference.path);
-        r = IMAGE_REFUSED;
+    if (r == 0 && pull.reference.path) {
+        problem = image_file_refusal(&pull.store, pull.reference.path);
+        r = problem ? IMAGE_REFUSED : 0;
     }
     if (r == 0) {
         pull.source = (struct image_source){&pull.store, &pull.reference, request};
