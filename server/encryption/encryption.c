@@ -111,6 +111,20 @@ char *encryption_locked_error(const struct encryption *encryption)
                       encryption->dir, encryption->program);
 }
 
+char *encryption_check_files(const char *dir, bool has_own_key)
+{
+    scope(disk_secret_fini) struct buffer secret = {0};
+    scope(disk_key_free) struct disk_key *key = NULL;
+    char *problem;
+
+    if (!disk_key_exists(dir))
+        return mem_format("%s/disk.key is missing", dir);
+    problem = has_own_key ? own_key_read(dir, &secret) : NULL;
+    if (problem || !has_own_key || disk_key_open(dir, buffer_bytes(&secret), &key) == 0)
+        return problem;
+    return mem_format("the key that %s/key-name names does not open %s/disk.key", dir, dir);
+}
+
 /* ---- converting */
 
 static int create_key(struct encryption *encryption)

@@ -67,6 +67,11 @@ static inline bool encryption_is_operators(const struct encryption *encryption)
     return encryption_is_on(encryption) && disk_options_have_key(&encryption->options);
 }
 
+/* Check the files that the next start needs to open an encrypted directory. `has_own_key` is false
+ * if the operator's key encrypts it. Return NULL, or an error message that the caller frees. May
+ * block for seconds. Thread-safe. */
+char *encryption_check_files(const char *dir, bool has_own_key);
+
 /* Erase the keys of a directory that is no longer needed, which leaves its encrypted files
  * unreadable. */
 int encryption_erase(const char *dir);

@@ -42,14 +42,6 @@ bool own_key_is_inside(const char *dir)
     return read_name(dir, name) && key_folder_find(dir, name) == KEY_FOLDER_INSIDE;
 }
 
-bool own_key_is_missing(const char *dir)
-{
-    char name[NAME_BYTES];
-
-    return own_key_exists(dir) &&
-           (!read_name(dir, name) || key_folder_find(dir, name) == KEY_FOLDER_COUNT);
-}
-
 int own_key_generate(struct buffer *out)
 {
     char *secret = (char *)buffer_extend(out, GENERATED_SECRET_CHARS + 1);

@@ -15,9 +15,6 @@ bool own_key_exists(const char *dir);
 /* Return whether a copy of the directory includes its key. */
 bool own_key_is_inside(const char *dir);
 
-/* Return whether the directory names a key that is in no key folder. */
-bool own_key_is_missing(const char *dir);
-
 /* Release `out` with disk_secret_fini(), here and after own_key_read(). */
 int own_key_generate(struct buffer *out);
 

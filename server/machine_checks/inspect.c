@@ -109,9 +109,10 @@ void inspect_production(Operator__Inspection *inspection, const char *role, stru
     if (node.has_key_inside)
         inspection_add_production(inspection, &exposed, NULL,
                                   "its directory contains the key that encrypts it");
-    if (node.lacks_key)
+    if (node.key_problem)
         inspection_add(inspection, &lost, NULL,
-                       "the key of its directory is gone, so it cannot start again");
+                       "the key of its directory is gone or damaged, so it cannot start again: %s",
+                       node.key_problem);
     if (node.allows_faults)
         inspect_report_flag(inspection, role, "faults", "fault-injection",
                             "experiments may inject faults into it");

@@ -30,7 +30,8 @@ void inspect_report_flag(Operator__Inspection *inspection, const char *role, con
 
 struct node_safety {
     bool is_encrypted;
-    bool has_key_inside, lacks_key; /* The node's own key is in its directory, or is gone. */
+    bool has_key_inside;     /* The node's own key is in its directory. */
+    const char *key_problem; /* Why its next start could not open the directory, or NULL. */
     bool allows_faults;
 };
 

@@ -226,6 +226,21 @@ static void inspect_scraping(const struct manager *manager, Operator__Inspection
                                   SCRAPE_MINUTES_MAX);
 }
 
+static void inspect_safety(const struct manager *manager, Operator__Inspection *inspection)
+{
+    const char *dir = manager->options.dir;
+    const bool is_encrypted = encryption_is_on(&manager->encryption);
+    scope(text_free) char *key_problem =
+        is_encrypted ? encryption_check_files(dir, !encryption_is_operators(&manager->encryption))
+                     : NULL;
+
+    inspect_production(inspection, "manager",
+                       (struct node_safety){.is_encrypted = is_encrypted,
+                                            .has_key_inside = own_key_is_inside(dir),
+                                            .key_problem = key_problem,
+                                            .allows_faults = manager->options.fault_injection});
+}
+
 static int inspect_own_machine(const struct manager *manager, struct buffer *out)
 {
     scope(inspection_free) Operator__Inspection *inspection = NULL;
@@ -241,12 +256,7 @@ static int inspect_own_machine(const struct manager *manager, struct buffer *out
     if (r < 0)
         return err_up(r);
     inspect_machine(inspection, manager->options.dir);
-    inspect_production(
-        inspection, "manager",
-        (struct node_safety){.is_encrypted = encryption_is_on(&manager->encryption),
-                             .has_key_inside = own_key_is_inside(manager->options.dir),
-                             .lacks_key = own_key_is_missing(manager->options.dir),
-                             .allows_faults = manager->options.fault_injection});
+    inspect_safety(manager, inspection);
     inspect_access(manager, inspection);
     if (!serves_only_loopback(manager)) {
         inspect_plain_http(manager, inspection);

@@ -603,18 +603,20 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
 
     open_choice(worker, loop, config);
     worker->remote_listener = remote_listener_new(
-        loop, &(struct remote_listener_config){.link = worker->link,
-                                               .dir = worker->dir,
-                                               .identity = identity,
-                                               .choice = worker->choice,
-                                               .balancer = &worker->balancer,
-                                               .file_systems = config->file_systems,
-                                               .is_encrypted = encrypts(config),
-                                               .options = config->options,
-                                               .accepts_faults = config->accepts_faults,
-                                               .machine_state = machine_state,
-                                               .is_task_active = is_task_active,
-                                               .context = worker});
+        loop, &(struct remote_listener_config){
+                  .link = worker->link,
+                  .dir = worker->dir,
+                  .identity = identity,
+                  .choice = worker->choice,
+                  .balancer = &worker->balancer,
+                  .file_systems = config->file_systems,
+                  .is_encrypted = encrypts(config),
+                  .has_own_key = encrypts(config) && !encryption_is_operators(config->encryption),
+                  .options = config->options,
+                  .accepts_faults = config->accepts_faults,
+                  .machine_state = machine_state,
+                  .is_task_active = is_task_active,
+                  .context = worker});
     worker->shutdown = shutdown_open(loop, worker->link, worker->core);
     open_prefetch(worker, loop, config);
     worker->lacks_filter =

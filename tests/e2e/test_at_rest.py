@@ -1,5 +1,6 @@
 """Directories and backups are encrypted with no option, or with the operator's keys. No file has a plaintext secret."""
 import json
+import os
 import shutil
 import signal
 import subprocess
@@ -224,6 +225,41 @@ def backups(cluster, name="m1"):
     return json.loads(cluster.run_cais(name, "backups", "--json"))
 
 
+def test_the_doctor_reports_each_file_without_which_a_node_cannot_start(cluster):
+    def unable():
+        findings = json.loads(cluster.run_cais("m1", "doctor", "--json", check=False))["findings"]
+        return [each["subject"] for each in findings if "so it cannot start again" in str(each)]
+
+    cluster.bootstrap()
+    cluster.leader()
+    cluster.client("m1").create_cluster()
+    cluster.worker("w1", "--token-file", cluster.path / "m1/worker.token")
+    harness.wait_until("it has registered", lambda: "worker.registered" in cluster.log("w1"))
+    assert unable() == []
+    for node in ("m1", "w1"):
+        name, sealed = cluster.path / node / "key-name", cluster.path / node / "disk.key"
+        key = cluster.path / ".cais-keys" / name.read_text()
+        for file, damaged in ((key, None), (key, b"CAIS1-key-" + b"0" * 64), (key, b""), (name, None), (sealed, None), (sealed, bytes(90))):
+            whole = file.read_bytes()
+            file.unlink() if damaged is None else file.write_bytes(damaged)
+            (subject,) = unable()
+            assert node in subject, (file, damaged)
+            file.write_bytes(whole)
+            file.chmod(0o600)
+    assert unable() == []
+
+
+def test_malformed_arguments_for_keys_are_refused_at_once(cluster, tmp_path):
+    cluster.bootstrap()
+    cluster.leader()
+    os.mkfifo(tmp_path / "pipe")
+    for words, error in ((("recovery-key", tmp_path / "pipe"), "already exists"), (("recovery-key", tmp_path), "already exists"),
+                         (("recovery-key", tmp_path / ("a" * 5000)), "too long"), (("keys", "create", "a" * 100000), "1 to 255 letters"),
+                         (("keys", "create", b"\xff"), "1 to 255 letters")):
+        done = subprocess.run([harness.CAIS, *words, "--dir", cluster.path / "m1"], capture_output=True, text=True, timeout=harness.HANG_S)
+        assert done.returncode == 1 and error in done.stderr, words
+
+
 def test_no_option_is_needed_and_no_backup_leaves_before_its_key(cluster, tmp_path):
     far, texts = tmp_path / "far", [SECRET, PARAMETER, VARIABLE, "PRIVATE KEY"]
     far.mkdir()
@@ -240,10 +276,6 @@ def test_no_option_is_needed_and_no_backup_leaves_before_its_key(cluster, tmp_pa
     terminal.show(held_back["reason"])
     terminal.follow("exported: run `cais recovery-key FILE`", FILE="key", more="--dir cluster/m1")  # The same file is accepted.
     copied = harness.wait_until("a backup is copied", lambda: next((each for each in backups(cluster)["backups"] if "copy" in each), None))
-    keys = cluster.path / ".cais-keys"
-    keys.rename(tmp_path / "moved")
-    assert "so it cannot start again" in terminal.type("cais doctor --dir cluster/m1", succeeds=False)
-    (tmp_path / "moved").rename(keys)
     cluster.stop("m1")
     assert copied["enciphered"] and not found_in(cluster.path, texts) and not found_in(far, texts)
 

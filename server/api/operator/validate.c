@@ -69,8 +69,8 @@ const struct field_rule operator_rules[] = {
     {"id", .only = "RevokeToken", HEX(ID_CHARS),
      .error = "Token id must be eight hex digits, as shown by `cais token list`."},
     {"name", .only = "CreateAccessKey", .present = true, .valid = name_is_valid,
-     .error =
-         "An access key's name identifies its user, and must have only letters, digits, - and _."},
+     .error = "An access key's name identifies its user, and must have 1 to 255 letters, digits, - "
+              "and _."},
     {"id", .only = "CreateAccessKey", KEY_ID, NO_KEY},
     {"secret", .only = "CreateAccessKey", EXACTLY(ACCESS_KEY_SECRET_CHARS), NO_KEY},
     {"id", .only = "DeleteAccessKey", KEY_ID,

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -27,11 +28,14 @@ static int save(const char *path, const char *key)
     return r < 0 ? r : directory_sync_parent(path);
 }
 
+/* Reading a pipe or a terminal would block. */
 static bool has_key(const char *path, const char *key)
 {
+    struct stat file;
     char text[256];
 
-    return file_read_text(path, text, sizeof text) > 0 && strstr(text, key);
+    return stat(path, &file) == 0 && S_ISREG(file.st_mode) &&
+           file_read_text(path, text, sizeof text) > 0 && strstr(text, key);
 }
 
 static int export(const char *program, const struct operate *operate)

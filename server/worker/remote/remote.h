@@ -27,7 +27,7 @@ struct remote_listener_config {
     const struct oci_choice *choice;  /* NULL: tasks are plain processes. */
     struct balancer *const *balancer; /* Where the worker keeps its node, if any. May be NULL. */
     const struct file_system_settings *file_systems; /* May be NULL. */
-    bool is_encrypted, accepts_faults;               /* For `cais doctor`. */
+    bool is_encrypted, has_own_key, accepts_faults;  /* For `cais doctor`. */
     const struct worker_options *options;            /* Likewise. May be NULL. */
     struct machine_state (*machine_state)(void *context);
     /* Whether the task is assigned to this worker and has not stopped. May be NULL. */

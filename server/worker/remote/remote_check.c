@@ -3,6 +3,7 @@
 
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/encryption/encryption.h"
 #include "server/encryption/own_key.h"
 #include "server/machine_checks/inspect.h"
 #include "server/system/clock.h"
@@ -20,6 +21,7 @@ struct check_job {
     Operator__Inspection *inspection; /* NULL if the request has no valid plan. */
     struct pool_check *pool;          /* NULL: there is none to check. */
     bool is_for_doctor, containers, serves_balancers;
+    bool is_encrypted, has_own_key, accepts_faults;
     struct buffer lines;
     bool works;
     bool is_done; /* The test has finished. */
@@ -38,11 +40,25 @@ static void free_if_idle(struct check_job *check_job)
     free(check_job);
 }
 
+static void inspect_safety(const struct check_job *check_job)
+{
+    const char *dir = check_job->dir;
+    scope(text_free) char *key_problem =
+        check_job->is_encrypted ? encryption_check_files(dir, check_job->has_own_key) : NULL;
+
+    inspect_production(check_job->inspection, "worker",
+                       (struct node_safety){.is_encrypted = check_job->is_encrypted,
+                                            .has_key_inside = own_key_is_inside(dir),
+                                            .key_problem = key_problem,
+                                            .allows_faults = check_job->accepts_faults});
+}
+
 static void inspect(struct check_job *check_job)
 {
     const struct check_config config = {check_job->dir, check_job->oci, check_job->containers,
                                         check_job->serves_balancers, check_job->inspection};
 
+    inspect_safety(check_job);
     inspect_machine(check_job->inspection, check_job->dir);
     check_job->works = check_machine(&config, &check_job->lines);
     if (check_job->pool)
@@ -129,12 +145,9 @@ void remote_handle_check(uv_loop_t *loop, const struct remote_listener_config *c
     check_job->pool = pool_check_new(config->file_systems);
     check_job->containers = config->choice != NULL;
     check_job->serves_balancers = config->balancer && *config->balancer;
-    if (check_job->is_for_doctor)
-        inspect_production(check_job->inspection, "worker",
-                           (struct node_safety){.is_encrypted = config->is_encrypted,
-                                                .has_key_inside = own_key_is_inside(config->dir),
-                                                .lacks_key = own_key_is_missing(config->dir),
-                                                .allows_faults = config->accepts_faults});
+    check_job->is_encrypted = config->is_encrypted;
+    check_job->has_own_key = config->has_own_key;
+    check_job->accepts_faults = config->accepts_faults;
     if (check_job->is_for_doctor && config->options)
         machine_access_inspect(config->options, check_job->inspection);
     if (check_job->is_for_doctor && check_job->serves_balancers)
