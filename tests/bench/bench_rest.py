@@ -21,7 +21,7 @@ def run(rounds):
         path = stack.enter_context(common.scratch("rest"))
         key = path / "key"
         key.write_text("a passphrase for a benchmark\n")
-        systems = {"plain": begin(stack, path / "plain", 1), "encrypted": begin(stack, path / "encrypted", 2, "--disk-key", key)}
+        systems = {"plain": begin(stack, path / "plain", 1, "--decipher"), "encrypted": begin(stack, path / "encrypted", 2, "--disk-key", key)}
         found = {}
         for number in range(rounds or ROUNDS):
             for what in ("read", "commit"):
