@@ -153,8 +153,6 @@ static void add_manager(struct launch *launch, const struct layout *layout, size
     if (!getenv("CAIS_BACKUP_SCHEDULE"))
         add_flag(launch, "--backup-schedule", mem_string("off"));
     add_flag(launch, "--registry-name", mem_format("%s:%u", options->api_host, options->api_port));
-    if (!getenv("CAIS_REGISTRY_ENCRYPTION"))
-        add_flag(launch, "--registry-encryption", mem_string("lab"));
     /* Anyone who uses the lab's API is on this machine, and could call these addresses directly. */
     if (!getenv("CAIS_NOTIFY"))
         add_flag(launch, "--notify", mem_string("127.0.0.0/8,[::1]"));

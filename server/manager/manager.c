@@ -210,6 +210,7 @@ static int open_all(struct manager *manager)
                                              : TRAFFIC_SPAN_MS);
     manager->transport.live = live_managers_new(manager->startup.self.member.id);
     manager->unreachable = unreachable_new();
+    manager_open_file_keys(manager, is_encryption_due(manager));
     manager_open_metrics(manager);
     manager_open_audit(manager);
     r = manager_open_core(manager);
@@ -394,6 +395,7 @@ int manager_main(int argc, char **argv)
     core_free(manager->core);
     fatal_note_close(manager->fatal_note);
     manager_store_close(&manager->store);
+    keyring_free(manager->file_keys.keyring);
     encryption_fini(&manager->encryption);
     if (manager->transport.is_unneeded)
         manager_removal_erase(manager->options.dir, manager->startup.self.member.id);

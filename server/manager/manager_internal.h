@@ -6,6 +6,7 @@
 #include <uv.h>
 
 #include "server/encryption/encryption.h"
+#include "server/encryption/file_keys.h"
 #include "server/manager/certificates/certificate.h"
 #include "server/manager/controllers/runner.h"
 #include "server/manager/core_loop.h"
@@ -35,6 +36,7 @@ struct manager {
     struct encryption encryption;
     const struct disk_key *disk_key; /* As at startup. NULL without an operator's key. */
     struct key_change *key_change;   /* NULL if nothing is encrypted. */
+    struct file_keys file_keys;
     struct manager_store store;
     struct fatal_note *fatal_note;
     struct core *core;
@@ -87,6 +89,7 @@ uint16_t manager_probe_port(const struct manager *manager);
 
 /* manager_records.c: on failure, such as a full disk, these log an error and the manager runs
  * without the feature. */
+void manager_open_file_keys(struct manager *manager, bool is_encryption_due);
 void manager_open_metrics(struct manager *manager);
 void manager_open_audit(struct manager *manager);
 void manager_open_logs(struct manager *manager);

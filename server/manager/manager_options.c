@@ -138,8 +138,8 @@ const struct flag manager_flags[] = {
      "[ACCOUNT.dkr.ecr.REGION.amazonaws.com]",
      FIELD(registry_name)},
     {"registry-encryption", "MODE",
-     "for repositories with an encryptionConfiguration: none refuses them; disks declares that the "
-     "registry's storage is encrypted; lab accepts them without effect [none]",
+     "none, or disks to declare that the registry's storage is encrypted, which repositories with "
+     "an encryptionConfiguration need; an upgrade may set unverified [none]",
      FIELD(registry_encryption)},
     {"oidc-issuers", "URL,...",
      "OpenID Connect issuers whose tokens may assume roles, separated by commas [none]",
@@ -436,12 +436,13 @@ static const char *const encryptions[] = {"none", "disks", "lab", NULL};
 
 static char *check_registry(const struct manager_options *options)
 {
+    static const char *const modes[] = {"none", "disks", "unverified", NULL};
     const char *name = options->registry_name;
 
     if ((options->registry_login || options->registry_authority) && !options->registry)
         return mem_string("--registry-login and --registry-authority need a --registry");
-    if (options->registry_encryption && !text_in_list(options->registry_encryption, encryptions))
-        return mem_string("--registry-encryption must be none, disks or lab");
+    if (options->registry_encryption && !text_in_list(options->registry_encryption, modes))
+        return mem_string("--registry-encryption must be none, disks or unverified");
     if (name && (!*name || strpbrk(name, "/@ ?#\"") || !strpbrk(name, ".:")))
         return mem_format(
             "--registry-name: \"%s\" is not HOST or HOST:PORT; without a port the host "

@@ -103,7 +103,7 @@ static int handle_query(void *context, const struct peer_query *query, struct bu
         r = handlers[i].answer(handlers[i].context, query, out);
     for (size_t i = 0; i < component_count && r == -ENOSYS; i++)
         if (component_catalog[i]->handle_query)
-            r = component_catalog[i]->handle_query(manager->options.dir,
+            r = component_catalog[i]->handle_query(manager->options.dir, &manager->file_keys,
                                                    manager->startup.self.member.id, query, out);
     return err_up(r);
 }
@@ -120,6 +120,21 @@ static bool admits_write(void *context, const struct peer_query *query)
                             : log_service_free_bytes(manager->logs);
 
     return query->request.len <= SMALL_BYTES + free_bytes / FRACTION;
+}
+
+/* Even with an operator's key, the files stay plain while the previous release may have to read
+ * them. */
+void manager_open_file_keys(struct manager *manager, bool is_encryption_due)
+{
+    struct keyring *directory_keys = env_keys(manager->store.env);
+    uint8_t key[SEAL_KEY_BYTES];
+
+    manager->file_keys.encrypts = directory_keys && is_encryption_due;
+    if (credentials_log_key(manager->options.dir, directory_keys, key) < 0)
+        return; /* Whatever needs the key reports that it is missing. */
+    manager->file_keys.keyring = keyring_new();
+    keyring_add(manager->file_keys.keyring, 0, key);
+    explicit_bzero(key, sizeof key);
 }
 
 void manager_open_metrics(struct manager *manager)
@@ -170,12 +185,13 @@ void manager_open_logs(struct manager *manager)
 }
 
 /* Return NULL if the trail is switched off or cannot be opened. */
-static struct audit_trail *open_trail(const struct manager_options *options, const char *name)
+static struct audit_trail *open_trail(const struct manager *manager, const char *name)
 {
+    const struct manager_options *options = &manager->options;
     scope(text_free) char *dir = mem_format("%s/%s", options->dir, name);
     const uint64_t max_bytes = (uint64_t)options->audit_mb << 20;
     struct audit_trail *trail = NULL;
-    int r = max_bytes ? audit_trail_open(dir, max_bytes, &trail) : 0;
+    int r = max_bytes ? audit_trail_open(dir, max_bytes, manager->file_keys, &trail) : 0;
 
     if (r < 0)
         log_error("audit.unavailable dir=\"%s\" error=\"%s\" help=\"no records are stored there "
@@ -201,8 +217,8 @@ void manager_open_audit(struct manager *manager)
                                             .send = manager_send,
                                             .context = manager};
 
-    manager->audit = open_trail(&manager->options, "audit");
-    manager->audit_copies = open_trail(&manager->options, "audit-copies");
+    manager->audit = open_trail(manager, "audit");
+    manager->audit_copies = open_trail(manager, "audit-copies");
     manager->inquiries = inquiries_open(&manager->loop, &config);
     manager->transport.inquiries = manager->inquiries;
     if (manager->audit)

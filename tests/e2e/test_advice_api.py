@@ -349,6 +349,7 @@ def test_a_certificate_that_is_not_issued(cluster, terminal):
 
 
 def test_a_repository_that_is_to_be_encrypted(cluster):
+    cluster.terminal.cais("settings set registry=http://127.0.0.1:1", succeeds=True)
     again = refuse(cluster.terminal, lambda: cluster.aws("ecr").create_repository(
         repositoryName="web", encryptionConfiguration={"encryptionType": "AES256"}))
     cluster.terminal.follow("run `cais settings set registry-encryption=disks`.")

@@ -1,6 +1,7 @@
 """Every call that changes something is audited, with its caller, source, action, policy statement and result."""
 import base64
 import json
+import struct
 import subprocess
 
 import pytest
@@ -9,6 +10,7 @@ from test_policies import As, allow, denied, user
 from test_task_roles import ends_well, make_role, register, run
 
 import harness
+import raw_bytes
 from harness import wait_until
 
 LAB = ("--workers", "1")
@@ -39,6 +41,12 @@ def files_of(directory):
     return sorted(directory.glob("**/audit/events-*.jsonl"))
 
 
+def is_copied(directory):
+    """Return whether another manager has all records of this one."""
+    last, position = files_of(directory)[-1], directory / "audit/copied"
+    return position.exists() and position.read_bytes() == struct.pack(">QQ", int(last.stem.split("-")[1]), last.stat().st_size)
+
+
 def test_calls_are_recorded_with_their_caller_and_authorization(lab):
     statement = {"Version": "2012-10-17", "Statement": [
         {"Sid": "MayMakeClusters", "Effect": "Allow", "Action": "ecs:CreateCluster", "Resource": "*"}]}
@@ -64,9 +72,8 @@ def test_calls_are_recorded_with_their_caller_and_authorization(lab):
     assert {event["eventName"] for event in lookup(trail, ResourceName="of-ann")} == {"CreateCluster", "DeleteCluster"}
     assert lookup(trail, ResourceName="db")[0]["requestParameters"]["Name"] == "db"
     assert not lookup(trail, EventName="LookupEvents")  # It changes nothing.
-    assert files_of(lab.directory)
-    for path in files_of(lab.directory):
-        assert SECRET not in path.read_text(), path
+    assert SECRET not in json.dumps(lookup(trail))
+    assert files_of(lab.directory) and not raw_bytes.files_with("of-ann", *lab.directory.glob("m*/audit*"))
 
 
 def test_reads_of_secret_values_are_recorded_without_the_values(lab):
@@ -133,15 +140,15 @@ def test_each_manager_returns_the_audit_records_of_all_managers(lab):
     assert [each["additionalEventData"]["manager"] for each in records] == list(managers) and not complaint
     assert all(other == told["m1"] for other in told.values())
 
-    wait_until("it is copied", lambda: any(records[-1]["eventID"] in path.read_text() for path in lab.directory.glob("m[12]/audit-copies/*")))
+    wait_until("it is copied", lambda: is_copied(lab.directory / "m3"))
     lab.cais("kill", "m3")
     records, complaint = audit(lab, "--name", "PutAccountSetting", where="m1")
     assert "manager m3 is not responding" in complaint
     assert records == told["m1"][0]
-    for name, other in (("m1", "m2"), ("m2", "m1")):  # One of them has been copying to m3.
+    for name in ("m1", "m2"):  # One of them has been copying to m3.
         lab.client(managers[name]["api"]).create_cluster(clusterName=f"from-{name}")
-        wait_until("it is copied to the remaining manager",
-                   lambda: any(f"from-{name}" in path.read_text() for path in lab.directory.glob(f"{other}/audit-copies/*")))
+        wait_until("it is written", lambda: audit(lab, "--resource", f"from-{name}", where=name)[0])
+        wait_until("it is copied to the remaining manager", lambda: is_copied(lab.directory / name))
     lab.cais("start", "m3")
     wait_until("it tells again what it has recorded",
                lambda: audit(lab, "--name", "PutAccountSetting", where="m1") == told["m1"])
@@ -181,6 +188,7 @@ def test_nobody_without_a_key_fills_the_trail(one):
 def test_records_from_before_a_second_manager_are_copied_to_it_once(one):
     def copies(name):
         return sum(path.read_text().count(f'"requestParameters":{{"clusterName":"{name}"') for path in one.path.glob("m2/audit-copies/*"))
+    one.more.append("--decipher")  # Lookups would hide duplicates.
     one.bootstrap()
     one.leader()
     one.client("m1").create_cluster(clusterName="early")

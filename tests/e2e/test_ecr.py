@@ -120,6 +120,22 @@ def test_a_pushed_image_runs_on_all_workers(hub):
     assert {task.raw["containers"][0]["imageDigest"] for task in tasks} == {digest_of(hub.layout)}
 
 
+def test_an_encrypted_repository_gets_images_only_while_the_registry_is_declared_encrypted(hub):
+    def declare(mode):
+        assert hub.lab.run_cais("settings", "set", "--dir", hub.lab.directory, f"registry-encryption={mode}").returncode == 0
+
+    ecr, request = hub.lab.client(service="ecr"), {"repositoryName": "safe", "encryptionConfiguration": {"encryptionType": "AES256"}}
+    with pytest.raises(ecr.exceptions.InvalidParameterException, match="registry-encryption=disks"):
+        ecr.create_repository(**request)
+    declare("disks")
+    ecr.create_repository(**request)
+    wait_until("it accepts a push", lambda: hub.push(hub.own, "safe:v1") == "")
+    declare("none")
+    wait_until("it refuses uploads", lambda: hub.request("POST", "/v2/safe/blobs/uploads/")[0] == 403)
+    assert "registry-encryption=disks" in hub.push(hub.own, "safe:v2") and hub.pull(hub.own, "safe:v1") == ""
+    assert "encryptionConfiguration" in ecr.describe_repositories(repositoryNames=["safe"])["repositories"][0]
+
+
 def test_iam_policies_control_pushes_and_pulls(hub):
     iam = hub.lab.client(service="iam")
     hub.lab.client(service="ecr").create_repository(repositoryName="team/api")

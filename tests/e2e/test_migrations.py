@@ -7,6 +7,7 @@ import pytest
 
 import advice
 import harness
+import raw_bytes
 import released
 import upgrades
 
@@ -184,6 +185,36 @@ def test_connections_without_verification_continue_and_the_doctor_has_their_fixe
     assert policy_of(old) == TLS_1_2
     terminal.follow("Run `aws rds reboot-db-instance --db-instance-identifier %s`.", naming="shop")
     harness.wait_until("it gets a certificate", lambda: "DB instance shop: it has no certificate" not in doctor())
+
+
+def test_a_repository_in_the_operator_s_registry_reports_encryption_until_the_operator_decides(fourth):
+    def is_encrypted():
+        return "encryptionConfiguration" in ecr.describe_repositories(repositoryNames=["old"])["repositories"][0]
+
+    fourth.signing = ["--any-key"]
+    fourth.open_directory("--max-level", 4)
+    ecr = fourth.client("m1", service="ecr")
+    ecr.create_repository(repositoryName="old")
+    fourth.run_cais("m1", "settings", "set", "registry=http://127.0.0.1:1")
+    upgrades.stop(fourth, "m1")
+    fourth.start("m1")
+    harness.wait_until("the doctor reports it", lambda: "registry-encryption is unverified" in fourth.run_cais("m1", "doctor", check=False))
+    assert is_encrypted()
+    fourth.run_cais("m1", "settings", "unset", "registry-encryption")
+    assert not is_encrypted()
+    fourth.run_cais("m1", "settings", "set", "registry-encryption=disks")
+    assert is_encrypted()
+
+
+def test_the_audit_trail_is_encrypted_with_the_directory(fourth):
+    upgrade(fourth)
+    before = fourth.run_cais("m1", "audit", "--json", "--name", "CreateCluster", "--since", "3650d")
+    assert "CreateCluster" in before and raw_bytes.files_with("CreateCluster", fourth.path / "m1/audit")
+    upgrades.stop(fourth, "m1")
+    fourth.start("m1")
+    fourth.leader()
+    assert fourth.run_cais("m1", "audit", "--json", "--name", "CreateCluster", "--since", "3650d") == before
+    assert not raw_bytes.files_with("CreateCluster", fourth.path / "m1/audit")
 
 
 def test_deleted_services_and_clusters_are_purged_after_30_days(fourth):

@@ -36,7 +36,7 @@ def test_a_built_image_survives_the_loss_of_a_machine(tmp_path):
         guide.shell(machine, f"cd {source} && {variables} cais compose build -q")
 
     def blobs(machine):
-        return {file.name for file in machine.file("/var/lib/cais/manager/blobs").glob("*[0-9a-f]")}
+        return {file.name for file in machine.file("/var/lib/cais/manager/blobs").glob("*.sealed")}
 
     def wait_for_page(machine, page):
         def served():

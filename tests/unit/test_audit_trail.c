@@ -1,6 +1,7 @@
 /* Test audit trail files: added records can be read back, and the size limit holds. */
 #include <check.h>
 #include <dirent.h>
+#include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,27 +12,32 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/manager/features/audit/audit_trail.h"
+#include "storage/files/file.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/scratch.h"
 
 enum { MAX_BYTES = 1 << 20, LINE_BYTES = 1000 };
 
 static struct audit_trail *trail;
+static struct file_keys keys;
 
 static void open_trail(void)
 {
-    ck_assert_int_eq(audit_trail_open(scratch_path("audit"), MAX_BYTES, &trail), 0);
+    ck_assert_int_eq(audit_trail_open(scratch_path("audit"), MAX_BYTES, keys, &trail), 0);
 }
 
 static void set_up(void)
 {
     scratch_make();
+    keys = (struct file_keys){keyring_new(), true};
+    keyring_add(keys.keyring, 0, (const uint8_t[SEAL_KEY_BYTES]){1});
     open_trail();
 }
 
 static void tear_down(void)
 {
     audit_trail_close(trail);
+    keyring_free(keys.keyring);
     scratch_remove();
 }
 
@@ -146,7 +152,7 @@ TEST(the_oldest_files_go_first_after_restarts_too)
     ck_assert_uint_eq(read_since(2001 - read_since(0).count).count, read_since(0).count);
 }
 
-TEST(a_line_that_was_cut_short_costs_itself_alone)
+TEST(a_line_that_was_cut_short_costs_itself_alone, .rows = 2)
 {
     FILE *file;
 
@@ -154,7 +160,7 @@ TEST(a_line_that_was_cut_short_costs_itself_alone)
     audit_trail_close(trail);
     file = fopen(scratch_path("audit/events-000001.jsonl"), "a");
     ck_assert_ptr_nonnull(file);
-    fputs(RECORD_HEAD "0123", file);
+    fputs(_i ? RECORD_HEAD "0123" : "!0123\\", file);
     fclose(file);
     open_trail();
     ck_assert_uint_eq(read_since(0).count, 1);
@@ -222,7 +228,7 @@ static char *read_rest(struct audit_position *position)
     (void)read_since(0); /* This waits for the writer. */
     do {
         before = *position;
-        ck_assert_int_eq(audit_trail_read_next(trail, position, 5 * LINE_BYTES, &lines), 0);
+        ck_assert_int_eq(audit_trail_read_next(trail, position, 50 * LINE_BYTES, &lines), 0);
     } while (memcmp(&before, position, sizeof before) != 0);
     return mem_string(buffer_text(&lines));
 }
@@ -244,7 +250,7 @@ TEST(a_position_follows_the_trail_across_files_and_its_lines_can_be_copied)
     ck_assert_str_eq(rest, "");
 
     audit_trail_close(trail);
-    ck_assert_int_eq(audit_trail_open(scratch_path("copies"), MAX_BYTES, &trail), 0);
+    ck_assert_int_eq(audit_trail_open(scratch_path("copies"), MAX_BYTES, keys, &trail), 0);
     ck_assert(audit_trail_add_lines(trail, text_bytes(lines)));
     ck_assert_uint_eq(read_since(0).count, COUNT);
 }
@@ -257,6 +263,40 @@ TEST(a_position_beyond_the_end_starts_again, .rows = 2)
     add(1);
     lines = read_rest(&position);
     ck_assert_uint_gt(strlen(lines), LINE_BYTES);
+}
+
+static bool first_file_is_plain(void)
+{
+    scope(buffer_fini) struct buffer stored = {0};
+
+    ck_assert_int_eq(file_read(scratch_path("audit/events-000001.jsonl"), SIZE_MAX, &stored), 0);
+    return memmem(stored.base, stored.len, RECORD_HEAD, strlen(RECORD_HEAD)) != NULL;
+}
+
+TEST(files_are_encrypted_and_decrypted_when_they_are_opened)
+{
+    const struct audit_position saved = {1, 7};
+
+    for (unsigned round = 1; round <= 4; round++) {
+        add(round);
+        ck_assert_uint_eq(read_since(0).count, round);
+        ck_assert(first_file_is_plain() != keys.encrypts);
+        audit_trail_close(trail);
+        keys.encrypts = round != 2;
+        open_trail();
+        ck_assert(first_file_is_plain() != keys.encrypts);
+        ck_assert_uint_eq(audit_trail_resume(trail, saved).offset,
+                          round == 2 || round == 3 ? 0 : 7);
+    }
+}
+
+TEST(without_its_key_an_encrypted_trail_does_not_open)
+{
+    struct audit_trail *other;
+
+    ck_assert_int_eq(audit_trail_open(scratch_path("other"), MAX_BYTES,
+                                      (struct file_keys){.encrypts = true}, &other),
+                     -ENOKEY);
 }
 
 SUITE(.set_up = set_up, .tear_down = tear_down);

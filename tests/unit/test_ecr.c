@@ -146,10 +146,6 @@ TEST(invalid_and_unsupported_ecr_requests_are_refused_by_name)
                 "\"KMS_DSSE\"}}",
                 "InvalidParameterException", "encryptionType 'KMS_DSSE'");
     ecr_refused("CreateRepository",
-                "{\"repositoryName\":\"web\",\"encryptionConfiguration\":{\"encryptionType\":"
-                "\"AES256\"}}",
-                "InvalidParameterException", "registry-encryption=disks");
-    ecr_refused("CreateRepository",
                 "{\"repositoryName\":\"web\",\"imageTagMutability\":\"MUTABLE_WITH_EXCLUSION\"}",
                 "InvalidParameterException", "MUTABLE or IMMUTABLE");
     ecr_refused("CreateRepository", "{\"repositoryName\":\"web\",\"registryId\":\"111111111111\"}",

@@ -7,7 +7,8 @@
  * manager that has to retry is recognized as the same one. authority.pem exists only until a new
  * cluster's first manager has stored the authority's key with the cluster's state.
  *
- * logs.pem holds the key for logs, if they are encrypted.
+ * logs.pem holds the key for logs, metrics, the audit trail and stored images, if they are
+ * encrypted.
  *
  * If the directory is encrypted, so are the files that contain a key (storage/env/seal.h, with the
  * file name as associated data).
@@ -53,9 +54,8 @@ int credentials_load_authority_key(const char *dir, struct keyring *keys,
                                    struct buffer *out_authority_key);
 void credentials_remove_authority_key(const char *dir);
 
-/* Get the key that encrypts this manager's logs (features/logs/log_service.h) and metrics.
- * It stays the same when the directory's key changes. It is generated if it is missing and `keys`
- * is not NULL; otherwise a missing key returns -ENOENT. */
+/* Get the key in logs.pem. It stays the same when the directory's key changes. It is generated if
+ * it is missing and `keys` is not NULL; otherwise a missing key returns -ENOENT. */
 int credentials_log_key(const char *dir, struct keyring *keys, uint8_t out[SEAL_KEY_BYTES]);
 
 /* Rewrite the files that contain a key, encrypted with `to`, or in plain text if that is NULL.

@@ -17,6 +17,7 @@ struct change;
 struct gateway_service;
 struct http_exchange;
 struct manager;
+struct file_keys;
 struct measurement;
 struct turn;
 
@@ -24,8 +25,9 @@ struct component_start {
     const struct manager_options *options; /* Valid until the manager exits. */
     struct runner *runner;
     const struct member *self;
-    struct manager *manager;  /* For the core's components (manager_internal.h). */
-    struct api_settings *api; /* For the requests that arrive after this start. */
+    const struct file_keys *file_keys; /* Valid until the manager exits. */
+    struct manager *manager;           /* For the core's components (manager_internal.h). */
+    struct api_settings *api;          /* For the requests that arrive after this start. */
     /* The component's state from its last start, or NULL. start() may replace it. Requests in
      * progress may still use the old one, so each is freed only when the manager exits. */
     void *state;
@@ -60,8 +62,8 @@ struct component {
     /* ---- Data that each manager stores locally, on any thread and also before start() */
 
     /* As a peer_query_handler (peer_query.h). `self` is this manager's id. */
-    int (*handle_query)(const char *manager_dir, uint64_t self, const struct peer_query *query,
-                        struct buffer *out);
+    int (*handle_query)(const char *manager_dir, const struct file_keys *keys, uint64_t self,
+                        const struct peer_query *query, struct buffer *out);
 
     /* ---- Metrics for CloudWatch, on the measurer's thread */
 

@@ -59,6 +59,7 @@ static char *start_component(struct components *components, size_t index,
     struct component_start start = {.options = options,
                                     .runner = manager->runner,
                                     .self = &manager->startup.self.member,
+                                    .file_keys = &manager->file_keys,
                                     .manager = manager,
                                     .api = &components->api,
                                     .state = components->api.states[index]};

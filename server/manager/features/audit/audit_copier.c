@@ -167,7 +167,8 @@ struct audit_copier *audit_copier_open(uv_loop_t *loop, const struct audit_copie
 
     copier->config = *config;
     copier->config.position_file = mem_string(config->position_file);
-    copier->saved = copier->copied = load_position(config->position_file);
+    copier->saved = load_position(config->position_file);
+    copier->copied = audit_trail_resume(config->trail, copier->saved);
     copier->written = UINT64_MAX;
     copier->successor = 1;
     must_succeed(uv_timer_init(loop, &copier->timer));

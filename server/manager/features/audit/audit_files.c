@@ -11,6 +11,8 @@
 
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/manager/features/audit/audit_lines.h"
+#include "server/system/log.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -67,7 +69,45 @@ static int find_files(struct audit_files *files)
     return err_up(r);
 }
 
-int audit_files_open(const char *dir, uint64_t max_bytes, struct audit_files *out)
+static int convert_file(struct audit_files *files, struct audit_file *file, const char *path)
+{
+    scope(buffer_fini) struct buffer stored = {0}, plain = {0};
+    const struct buffer *converted = files->keys.encrypts ? &stored : &plain;
+    char first;
+    int r;
+
+    if (file_read_into(path, &first, 1) != 1 ||
+        (first == AUDIT_SEALED_MARK) == files->keys.encrypts)
+        return 0;
+    r = file_read(path, SIZE_MAX, &stored);
+    if (r < 0)
+        return err_up(r);
+    audit_lines_open(files->keys.keyring, buffer_bytes(&stored), &plain);
+    buffer_clear(&stored);
+    if (files->keys.encrypts)
+        audit_lines_seal(files->keys.keyring, buffer_bytes(&plain), &stored);
+    r = file_replace(path, buffer_bytes(converted), 0600, FILE_FSYNC);
+    if (r < 0)
+        return err_up(r);
+    file->bytes = converted->len;
+    files->were_converted = true;
+    return 0;
+}
+
+/* A file that cannot be converted stays readable, and is tried again at the next start. */
+static void convert_files(struct audit_files *files)
+{
+    for (size_t i = 0; i < files->count; i++) {
+        scope(text_free) char *path = audit_file_path(files, files->items[i].number);
+        int r = convert_file(files, &files->items[i], path);
+
+        if (r < 0)
+            log_warning("disk.file_unconverted file=\"%s\" error=\"%s\"", path, strerror(-r));
+    }
+}
+
+int audit_files_open(const char *dir, uint64_t max_bytes, struct file_keys keys,
+                     struct audit_files *out)
 {
     int r;
 
@@ -75,8 +115,13 @@ int audit_files_open(const char *dir, uint64_t max_bytes, struct audit_files *ou
                                 .max_bytes = max_bytes,
                                 .file_bytes = max_bytes / FILES < FILE_BYTES_MAX ? max_bytes / FILES
                                                                                  : FILE_BYTES_MAX,
-                                .fd = -1};
+                                .fd = -1,
+                                .keys = keys};
     r = mkdir(out->dir, 0700) < 0 && errno != EEXIST ? err_new(-errno) : find_files(out);
+    if (r == 0 && keys.keyring)
+        convert_files(out);
+    else if (r == 0 && keys.encrypts)
+        r = err_new(-ENOKEY);
     if (r < 0)
         audit_files_close(out);
     return err_up(r);
@@ -191,8 +236,13 @@ int audit_files_append(struct audit_files *files, struct bytes lines, uint64_t o
                        uint64_t newest_ms)
 {
     struct audit_file *last = files->count > 0 ? &files->items[files->count - 1] : NULL;
+    scope(buffer_fini) struct buffer sealed = {0};
     int r = 0;
 
+    if (files->keys.encrypts) {
+        audit_lines_seal(files->keys.keyring, lines, &sealed);
+        lines = buffer_bytes(&sealed);
+    }
     if (!last || last->bytes + lines.len > files->file_bytes || is_deleted(files->fd))
         r = start_file(files, last);
     else if (files->fd < 0)

@@ -1,6 +1,6 @@
 /*
- * The files of an audit trail (audit_trail.h): their names, sizes, time spans and rotation. Not
- * thread-safe.
+ * The files of an audit trail (audit_trail.h): their names, sizes, time spans, rotation and
+ * encryption. Not thread-safe.
  */
 #pragma once
 
@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/base/bytes.h"
+#include "server/encryption/file_keys.h"
 
 struct audit_file {
     uint64_t number;
@@ -24,10 +24,13 @@ struct audit_files {
     size_t count;
     int fd;             /* Descriptor of the last file; -1 if it is not open. */
     uint64_t allocated; /* Bytes of that file that have disk blocks, also beyond its end. */
+    struct file_keys keys;
+    bool were_converted; /* Offsets from before they were opened are invalid. */
 };
 
-/* Create the directory and scan the existing files. */
-int audit_files_open(const char *dir, uint64_t max_bytes, struct audit_files *out);
+/* Create the directory, scan the existing files, and encrypt or decrypt them as `keys` requires. */
+int audit_files_open(const char *dir, uint64_t max_bytes, struct file_keys keys,
+                     struct audit_files *out);
 void audit_files_close(struct audit_files *files);
 
 /* Append complete lines, whose records lie in this time span. They must fit in one file. */

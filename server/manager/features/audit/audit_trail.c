@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 #include "server/base/must.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/audit/audit_files.h"
+#include "server/manager/features/audit/audit_lines.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "storage/files/file.h"
@@ -280,15 +282,18 @@ static void cache_span(struct audit_trail *trail, const struct audit_file *read)
 static void scan_audit_file(struct audit_trail *trail, const struct audit_file *file,
                             const char *path, const struct audit_reader *reader)
 {
-    scope(buffer_fini) struct buffer bytes = {0};
+    scope(buffer_fini) struct buffer stored = {0}, lines = {0};
     struct audit_file read = *file;
-    int r = read_part(path, 0, file->bytes, &bytes);
+    int r = read_part(path, 0, file->bytes, &stored);
 
     if (r < 0) {
         log_warning("audit.unread file=\"%s\" error=\"%s\"", path, strerror(-r));
         return;
     }
-    read_lines(&bytes, reader, &read);
+    if (audit_lines_open(trail->files.keys.keyring, buffer_bytes(&stored), &lines) > 0 &&
+        file->newest_ms == UINT64_MAX)
+        log_warning("audit.unread file=\"%s\" error=\"some records cannot be decrypted\"", path);
+    read_lines(&lines, reader, &read);
     if (file->newest_ms == UINT64_MAX)
         cache_span(trail, &read);
 }
@@ -357,10 +362,16 @@ int audit_trail_read_next(struct audit_trail *trail, struct audit_position *posi
     last = part.len > 0 ? memrchr(part.base, '\n', part.len) : NULL;
     if (last) {
         len = (uint64_t)(last + 1 - part.base);
-        buffer_append(out, part.base, len);
+        audit_lines_open(trail->files.keys.keyring, buffer_bytes(&part), out);
     }
     position->offset += len;
     return 0;
+}
+
+struct audit_position audit_trail_resume(const struct audit_trail *trail,
+                                         struct audit_position saved)
+{
+    return (struct audit_position){saved.file, trail->files.were_converted ? 0 : saved.offset};
 }
 
 /* ---- lifecycle */
@@ -387,15 +398,16 @@ static void trail_free(struct audit_trail *trail)
     free(trail);
 }
 
-int audit_trail_open(const char *dir, uint64_t max_bytes, struct audit_trail **out)
+int audit_trail_open(const char *dir, uint64_t max_bytes, struct file_keys keys,
+                     struct audit_trail **out)
 {
     struct audit_trail *trail = mem_new(struct audit_trail);
     int r;
 
     init_locks(trail);
-    r = audit_files_open(dir, max_bytes, &trail->files);
-    trail->waiting_max =
-        trail->files.file_bytes < WAITING_BYTES ? trail->files.file_bytes : WAITING_BYTES;
+    r = audit_files_open(dir, max_bytes, keys, &trail->files);
+    /* A batch must still fit in a file when it is encrypted. */
+    trail->waiting_max = MIN(trail->files.file_bytes / 32 * 31, WAITING_BYTES);
     if (r == 0)
         r = -pthread_create(&trail->writer, NULL, writer_main, trail);
     if (r < 0) {

@@ -1,5 +1,6 @@
 /*
- * An audit trail: records in the files of one directory, one JSON object per line.
+ * An audit trail: records in the files of one directory, one JSON object per line. The lines may
+ * be encrypted (audit_lines.h).
  *
  * Any thread may add records. A dedicated thread writes them in batches, so that the disk never
  * blocks the API. Records are buffered in memory; if the buffer is full or a write fails, they are
@@ -14,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "server/base/bytes.h"
+#include "server/encryption/file_keys.h"
 
 struct audit_trail;
 
@@ -22,8 +23,10 @@ struct audit_counts {
     uint64_t written, dropped; /* Numbers of records since this manager started. */
 };
 
-/* `max_bytes` limits the total size of the files. Creates the directory. The caller closes *out. */
-int audit_trail_open(const char *dir, uint64_t max_bytes, struct audit_trail **out);
+/* `max_bytes` limits the total size of the files. Creates the directory. Borrows the keyring
+ * until the caller closes *out. */
+int audit_trail_open(const char *dir, uint64_t max_bytes, struct file_keys keys,
+                     struct audit_trail **out);
 
 /* Write the pending records and free the trail, which no thread may use any more. Accepts NULL. */
 void audit_trail_close(struct audit_trail *trail);
@@ -51,6 +54,10 @@ void audit_trail_read(struct audit_trail *trail, const struct audit_reader *read
 struct audit_position {
     uint64_t file, offset;
 };
+
+/* Return where to continue from a position that an earlier process has saved. */
+struct audit_position audit_trail_resume(const struct audit_trail *trail,
+                                         struct audit_position saved);
 
 /* Append some of the written lines that follow `position`, at most `max_bytes`, and advance it. It
  * stays only at the end of the trail. Lines that are gone or longer are skipped. Thread-safe. */

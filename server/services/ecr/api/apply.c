@@ -6,7 +6,6 @@
 #include "server/api/kit/resource.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/kit/tags.h"
-#include "server/api/operator/settings/stored.h"
 #include "server/api/state/deletions.h"
 #include "server/api/state/quota.h"
 #include "server/api/text.h"
@@ -41,22 +40,19 @@ static int find(struct apply *a, const char *registry_id, const char *name, Stat
 
 /* ---- CreateRepository, DeleteRepository */
 
-/* Cais encrypts no images, so only the operator can say that they are. */
-static int declare_encrypted(struct apply *a, State__Repository *record)
+static int set_encryption(struct apply *a, const Ecr__CreateRepositoryRequest *request,
+                          enum registry_encryption registry, State__Repository *record)
 {
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *setting;
-    int r = stored_settings_get(a->txn, &stored);
+    const Ecr__EncryptionConfiguration *requested = request->encryption_configuration;
 
-    if (r < 0 || apply_is_before(a, LEVEL_ENCRYPTION))
-        return err_up(r);
-    setting = stored_settings_find(stored, "registry-encryption");
-    if (!setting || !*setting->value || text_equals(setting->value, "none"))
-        return apply_refuse(
-            a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
-            "encryptionConfiguration: Cais does not encrypt images. If the registry's "
-            "storage is encrypted, run `cais settings set registry-encryption=disks`.");
-    record->is_encrypted = true;
+    if (requested && text_equals(requested->encryption_type, "KMS"))
+        text_set(&record->kms_key, text_or(requested->kms_key, "alias/aws/ecr"));
+    if (apply_is_before(a, LEVEL_ENCRYPTION))
+        return 0;
+    if (requested && registry != REGISTRY_ENCRYPTED)
+        return invalid(a, "encryptionConfiguration: " REGISTRY_NOT_ENCRYPTED);
+    record->encryption = requested ? STATE__REPOSITORY_ENCRYPTION__REPOSITORY_ENCRYPTION_REQUESTED
+                                   : STATE__REPOSITORY_ENCRYPTION__REPOSITORY_ENCRYPTION_NONE;
     return 0;
 }
 
@@ -66,8 +62,11 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
     scope(repository_record_free) State__Repository *record = NULL;
     const State__Settings *settings;
     const char *name = request->repository_name;
+    enum registry_encryption registry;
     int r = apply_settings(a, &settings);
 
+    if (r == 0)
+        r = registry_encryption_get(a->txn, &registry);
     if (r < 0)
         return err_up(r);
     if (!name || !repository_name_is_valid(name))
@@ -94,16 +93,12 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
     record->immutable = repository_is_immutable(request->image_tag_mutability);
     record->scan_on_push = request->image_scanning_configuration &&
                            request->image_scanning_configuration->scan_on_push;
-    if (request->encryption_configuration &&
-        text_equals(request->encryption_configuration->encryption_type, "KMS"))
-        text_set(&record->kms_key,
-                 text_or(request->encryption_configuration->kms_key, "alias/aws/ecr"));
-    r = request->encryption_configuration ? declare_encrypted(a, record) : 0;
+    r = set_encryption(a, request, registry, record);
     if (r == 0)
         r = tags_change(a, NULL, record, request);
     if (r != 0)
         return out_up(r);
-    response.repository = repository_describe(settings, record);
+    response.repository = repository_describe(settings, registry, record);
     apply_answer(a, &response.base);
     ecr__repository__free_unpacked(response.repository, NULL);
     return err_up(table_put(a->txn, &repository_table, record));
@@ -116,10 +111,13 @@ static int delete_repository(struct apply *a, const Ecr__DeleteRepositoryRequest
     const State__Settings *settings;
     scope(scan_fini) struct scan images = {0};
     State__RepositoryImage *image;
+    enum registry_encryption registry;
     int r = find(a, request->registry_id, request->repository_name, &record);
 
     if (r == 0)
         r = apply_settings(a, &settings);
+    if (r == 0)
+        r = registry_encryption_get(a->txn, &registry);
     if (r != 0)
         return out_up(r);
     images = scan_images(a->txn, record->name);
@@ -130,7 +128,7 @@ static int delete_repository(struct apply *a, const Ecr__DeleteRepositoryRequest
                             record->name, settings->account);
     if (images.error < 0)
         return err_up(images.error);
-    response.repository = repository_describe(settings, record);
+    response.repository = repository_describe(settings, registry, record);
     apply_answer(a, &response.base);
     ecr__repository__free_unpacked(response.repository, NULL);
     r = deletion_begin(a, TABLE_REPOSITORY_IMAGE, &images.prefix);

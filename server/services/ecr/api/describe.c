@@ -23,6 +23,7 @@ const char *repository_mutability(const State__Repository *record)
 }
 
 Ecr__Repository *repository_describe(const State__Settings *settings,
+                                     enum registry_encryption registry,
                                      const State__Repository *record)
 {
     Ecr__Repository *out = mem_new(Ecr__Repository);
@@ -38,7 +39,8 @@ Ecr__Repository *repository_describe(const State__Settings *settings,
     ecr__image_scanning_configuration__init(out->image_scanning_configuration);
     out->image_scanning_configuration->has_scan_on_push = true;
     out->image_scanning_configuration->scan_on_push = record->scan_on_push;
-    if (!record->is_encrypted && !settings_are_before(settings, LEVEL_ENCRYPTION))
+    if (!repository_is_encrypted(record, registry) &&
+        !settings_are_before(settings, LEVEL_ENCRYPTION))
         return out;
     out->encryption_configuration = mem_new(Ecr__EncryptionConfiguration);
     ecr__encryption_configuration__init(out->encryption_configuration);

@@ -8,6 +8,7 @@
 #include "proto/ecr.pb-c.h"
 #include "proto/ecr_state.pb-c.h"
 #include "proto/state.pb-c.h"
+#include "server/services/ecr/api/encryption.h"
 
 /* Error messages shared by several operations. */
 #define REPOSITORY_ABSENT                                                                          \
@@ -27,6 +28,7 @@ const char *repository_mutability(const State__Repository *record);
 /* Fill in everything except repositoryUri, because the registry's host name is not part of the
  * state. The caller frees the result. */
 Ecr__Repository *repository_describe(const State__Settings *settings,
+                                     enum registry_encryption registry,
                                      const State__Repository *record);
 
 /* The six operations on repository and lifecycle policies have responses of the same form. Return

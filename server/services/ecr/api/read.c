@@ -112,15 +112,17 @@ static int find(struct render *render, const char *registry_id, const char *name
                  : err_up(r);
 }
 
-static Ecr__Repository *repository_new(const struct render *render, const State__Repository *record)
+static Ecr__Repository *repository_new(const struct render *render,
+                                       enum registry_encryption registry,
+                                       const State__Repository *record)
 {
-    Ecr__Repository *repository = repository_describe(render->settings, record);
+    Ecr__Repository *repository = repository_describe(render->settings, registry, record);
 
     set_uri(render, repository);
     return repository;
 }
 
-static int list_repositories(struct render *render)
+static int list_repositories(struct render *render, enum registry_encryption registry)
 {
     const Ecr__DescribeRepositoriesRequest *request = render->request;
     Ecr__DescribeRepositoriesResponse *response = render->response;
@@ -130,7 +132,7 @@ static int list_repositories(struct render *render)
     State__Repository *record;
 
     while (registry_is_own(render->settings, request->registry_id) && page_next(&page, &record))
-        ADD(response, repositories, repository_new(render, record));
+        ADD(response, repositories, repository_new(render, registry, record));
     return render_up(page_end(&page, &response->next_token));
 }
 
@@ -138,16 +140,17 @@ int render_describe_repositories(struct render *render)
 {
     const Ecr__DescribeRepositoriesRequest *request = render->request;
     Ecr__DescribeRepositoriesResponse *response = render->response;
-    int r = 0;
+    enum registry_encryption registry;
+    int r = registry_encryption_get(render->txn, &registry);
 
-    if (request->n_repository_names == 0)
-        return render_up(list_repositories(render));
+    if (r == 0 && request->n_repository_names == 0)
+        return render_up(list_repositories(render, registry));
     for (size_t i = 0; i < request->n_repository_names && r == 0; i++) {
         scope(repository_record_free) State__Repository *record = NULL;
 
         r = find(render, request->registry_id, request->repository_names[i], &record);
         if (r == 0)
-            ADD(response, repositories, repository_new(render, record));
+            ADD(response, repositories, repository_new(render, registry, record));
     }
     return render_up(r);
 }

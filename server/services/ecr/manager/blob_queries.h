@@ -4,7 +4,8 @@
 #pragma once
 
 #include "server/consensus/members/peer_query.h"
+#include "server/encryption/file_keys.h"
 
 /* As component.handle_query. */
-int blob_query_handle(const char *manager_dir, uint64_t self, const struct peer_query *query,
-                      struct buffer *out);
+int blob_query_handle(const char *manager_dir, const struct file_keys *keys, uint64_t self,
+                      const struct peer_query *query, struct buffer *out);

@@ -9,6 +9,43 @@
 
 enum { BLOCK_BYTES = 64 << 10 };
 
+/* ---- this manager's copy */
+
+static ssize_t read_own(void *file, uint64_t position, char *out, size_t max)
+{
+    scope(buffer_fini) struct buffer part = {0};
+
+    if (blob_file_read(file, position, max, &part) < 0 || part.len == 0)
+        return MHD_CONTENT_READER_END_WITH_ERROR;
+    memcpy(out, part.base, part.len);
+    return (ssize_t)part.len;
+}
+
+static void free_own(void *file)
+{
+    blob_file_close(file);
+    free(file);
+}
+
+struct MHD_Response *blob_response(const struct blob_store *store, const char *name)
+{
+    struct blob_file *file = mem_new(struct blob_file);
+    scope(buffer_fini) struct buffer first = {0};
+    struct MHD_Response *response;
+
+    *file = BLOB_FILE_CLOSED;
+    if (blob_open(store, name, file) < 0 || blob_file_read(file, 0, 1, &first) < 0) {
+        free_own(file);
+        return NULL;
+    }
+    response = MHD_create_response_from_callback(blob_file_size(file), (size_t)2 * BLOB_BLOCK_BYTES,
+                                                 read_own, file, free_own);
+    mem_must_have(response);
+    return response;
+}
+
+/* ---- other managers' copies */
+
 static const struct operation read_blob_part = {.api = &ecr_api,
                                                 .name = "ReadBlobPart",
                                                 .kind = OPERATION_READS_LOCAL,

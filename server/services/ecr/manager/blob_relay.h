@@ -1,12 +1,15 @@
 /*
- * Serves a blob that this manager lacks, because it is new or its disk is full. Each part is read
- * from another manager while the response is sent, and none is stored.
+ * Serves blobs. This manager may lack one, because it is new or its disk is full. Each part is then
+ * read from another manager while the response is sent, and none is stored.
  */
 #pragma once
 
 #include "proto/operator_images.pb-c.h"
 #include "server/manager/http/http_internal.h"
 #include "server/services/ecr/manager/blob_store.h"
+
+/* Return a response with this manager's own copy, or NULL if it has none that it can read. */
+struct MHD_Response *blob_response(const struct blob_store *store, const char *name);
 
 /* It starts zeroed but for the name, and lives as long as its exchange. */
 struct blob_relay {

@@ -1,6 +1,7 @@
 #include "server/services/ecr/manager/blob_repair.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "proto/codec/message.h"
 #include "proto/codec/unpacking.h"
@@ -12,13 +13,12 @@
 #include "server/services/ecr/api/tables.h"
 #include "server/services/ecr/manager/blob_store.h"
 #include "server/system/log.h"
-#include "storage/files/file.h"
 
 enum { PASS_PAUSE_MS = 3000, SWEEP_PAUSE_MS = 60000 };
 
 struct blob_repair {
     struct controller controller;
-    const char *dir;
+    const struct blob_store *store;
     uint64_t sweep_due_ms;
     size_t passes, logged_failures;
 
@@ -79,10 +79,9 @@ static void request_part(struct blob_repair *repair, uint64_t source, uint64_t o
 static void copy_next_blob(struct blob_repair *repair)
 {
     for (; repair->next < repair->n_wanted; repair->next++) {
-        uint64_t size;
-        scope(file_close) int fd = blob_open(repair->dir, repair->wanted[repair->next].text, &size);
+        scope(blob_file_close) struct blob_file file = BLOB_FILE_CLOSED;
 
-        if (fd < 0)
+        if (blob_open(repair->store, repair->wanted[repair->next].text, &file) < 0)
             break;
     }
     repair->is_copying = repair->next < repair->n_wanted && !repair->controller.is_stopping;
@@ -122,10 +121,10 @@ static void on_part(struct controller *controller, struct submission *submission
     const char *error = "no manager that can be reached has it";
 
     if (part && end <= part->size && (part->data.len > 0 || part->size == 0))
-        error = blob_write(repair->dir, &(struct blob_part){request->name,
-                                                            part->size,
-                                                            request->offset,
-                                                            {part->data.data, part->data.len}});
+        error = blob_write(repair->store, &(struct blob_part){request->name,
+                                                              part->size,
+                                                              request->offset,
+                                                              {part->data.data, part->data.len}});
     if (!error && end < part->size && !controller->is_stopping) {
         request_part(repair, source->manager, end);
         return;
@@ -151,7 +150,7 @@ static uint64_t blob_repair_run(struct controller *controller)
     if (sweeps) {
         repair->sweep_due_ms = controller->now_ms + SWEEP_PAUSE_MS;
         /* Tables that lag behind may lack an image, so confirm a read first. */
-        sweeps = access(repair->dir, F_OK) == 0 && controller_call(controller, NULL, NULL);
+        sweeps = access(repair->store->dir, F_OK) == 0 && controller_call(controller, NULL, NULL);
     }
     r = read_wanted(repair);
     if (r < 0) {
@@ -159,7 +158,7 @@ static uint64_t blob_repair_run(struct controller *controller)
         return controller->now_ms + SWEEP_PAUSE_MS;
     }
     if (sweeps)
-        blob_store_sweep(repair->dir, repair->wanted, repair->n_wanted, controller->wall_ms);
+        blob_store_sweep(repair->store, repair->wanted, repair->n_wanted, controller->wall_ms);
     repair->passes++;
     copy_next_blob(repair);
     return controller->now_ms + PASS_PAUSE_MS + repair->n_wanted; /* This bounds the CPU time. */
@@ -177,7 +176,7 @@ static void blob_repair_free(struct controller *controller)
     free(repair_of(controller));
 }
 
-struct controller *blob_repair_new(const char *dir)
+struct controller *blob_repair_new(const struct blob_store *store)
 {
     static const struct controller_type type = {
         .name = "blob-repair",
@@ -189,6 +188,6 @@ struct controller *blob_repair_new(const char *dir)
     struct blob_repair *repair = mem_new(struct blob_repair);
 
     repair->controller.type = &type;
-    repair->dir = dir;
+    repair->store = store;
     return &repair->controller;
 }

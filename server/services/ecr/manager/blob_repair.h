@@ -7,5 +7,7 @@
 
 #include "server/manager/controllers/controller.h"
 
-/* Borrows `dir`, the store's directory, for the controller's lifetime. */
-struct controller *blob_repair_new(const char *dir);
+struct blob_store;
+
+/* Borrows `store` for the controller's lifetime. */
+struct controller *blob_repair_new(const struct blob_store *store);

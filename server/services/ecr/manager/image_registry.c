@@ -18,6 +18,7 @@ struct image_registry {
     char *url;
     const char *authority;
     char *authorization; /* The Authorization header, or NULL if there is no login. */
+    bool is_encrypted;
 };
 
 /* Return NULL and set *out, or return an error message. The caller frees either. */
@@ -58,6 +59,7 @@ char *image_registry_open(const struct image_registry_config *config, struct ima
     registry->url = mem_string(config->url);
     registry->authority = config->authority;
     registry->authorization = authorization;
+    registry->is_encrypted = config->is_encrypted;
     r = upstream_open(&upstream, &registry->upstream);
     if (r == 0) {
         *out = registry;
@@ -65,6 +67,11 @@ char *image_registry_open(const struct image_registry_config *config, struct ima
     }
     image_registry_free(registry);
     return mem_format("%s", strerror(-r));
+}
+
+bool image_registry_is_encrypted(const struct image_registry *registry)
+{
+    return registry->is_encrypted;
 }
 
 void image_registry_stop(struct image_registry *registry)

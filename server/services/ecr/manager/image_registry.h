@@ -15,6 +15,7 @@ struct image_registry_config {
     /* A file whose first line is USER:PASSWORD, or NULL if no login is needed. */
     const char *login;
     const char *authority; /* See upstream_config.authority. */
+    bool is_encrypted;     /* The operator declares that its storage is. */
 };
 
 /* Return NULL and set *out, or return a configuration error message. The caller frees either. */
@@ -22,6 +23,8 @@ char *image_registry_open(const struct image_registry_config *config, struct ima
 /* See upstream_stop() and upstream_free(). */
 void image_registry_stop(struct image_registry *registry);
 void image_registry_free(struct image_registry *registry);
+
+bool image_registry_is_encrypted(const struct image_registry *registry);
 
 struct image_registry_request {
     const char *method;

@@ -247,11 +247,13 @@ struct repository_lookup {
     char *account;
     int found; /* 0, TABLE_ABSENT or -errno. */
     bool is_tag_taken;
+    bool would_store_plain; /* It is a push to a repository that must be encrypted. */
 };
 
 static int look_up_repository(struct repository_lookup *repository_lookup, struct txn *txn)
 {
     const struct registry_request *request = &repository_lookup->proxied->request;
+    const struct image_registry *registry = registry_of(repository_lookup->exchange);
     scope(settings_record_free) State__Settings *settings = NULL;
     scope(repository_record_free) State__Repository *repository = NULL;
     scope(repository_image_record_free) State__RepositoryImage *tag = NULL;
@@ -267,6 +269,9 @@ static int look_up_repository(struct repository_lookup *repository_lookup, struc
                              repository_lookup->proxied->stored);
         return r < 0 ? r : 0;
     }
+    repository_lookup->would_store_plain = r == 0 && request->writes && registry &&
+                                           !image_registry_is_encrypted(registry) &&
+                                           repository_is_encrypted(repository, REGISTRY_PLAIN);
     if (r != 0 || !repository->immutable || !*repository_lookup->proxied->digest)
         return r;
     r = table_repository_image(txn, request->repository, request->reference, &tag);
@@ -298,13 +303,19 @@ static bool check_repository(struct http_exchange *exchange, struct proxied *pro
         return false;
     }
     account = repository_lookup.account;
-    if (repository_lookup.found == 0 && !repository_lookup.is_tag_taken)
+    if (repository_lookup.found == 0 && !repository_lookup.is_tag_taken &&
+        !repository_lookup.would_store_plain)
         return true;
     if (repository_lookup.found < 0) {
         log_error("registry.read_failed error=\"%s\"", strerror(-repository_lookup.found));
         *out = refuse(exchange, MHD_HTTP_INTERNAL_SERVER_ERROR, "UNKNOWN",
                       "The state of this manager could not be read.");
-    } else if (repository_lookup.is_tag_taken)
+    } else if (repository_lookup.would_store_plain)
+        *out = refuse(
+            exchange, MHD_HTTP_FORBIDDEN, "DENIED",
+            "The repository '%s' has an encryptionConfiguration, but " REGISTRY_NOT_ENCRYPTED,
+            request->repository);
+    else if (repository_lookup.is_tag_taken)
         *out = refuse(exchange, MHD_HTTP_BAD_REQUEST, "TAG_INVALID", TAG_EXISTS, request->reference,
                       request->repository);
     else
@@ -341,18 +352,14 @@ static enum MHD_Result answer_stored(struct http_exchange *exchange, struct MHD_
 static enum MHD_Result begin_stored(struct http_exchange *exchange, struct proxied *proxied)
 {
     const struct blob_name name = blob_name_of(proxied->request.repository, proxied->stored);
-    const char *dir = exchange->settings->states[component_index(&ecr_blobs_component)];
-    struct MHD_Response *response;
-    uint64_t size;
-    int fd = blob_open(dir, name.text, &size);
+    const struct blob_store *store =
+        exchange->settings->states[component_index(&ecr_blobs_component)];
+    struct MHD_Response *response = blob_response(store, name.text);
 
-    if (fd < 0) {
-        proxied->lacking.name = name;
-        return MHD_YES;
-    }
-    response = MHD_create_response_from_fd64(size, fd);
-    mem_must_have(response);
-    return answer_stored(exchange, response);
+    if (response)
+        return answer_stored(exchange, response);
+    proxied->lacking.name = name;
+    return MHD_YES;
 }
 
 static enum MHD_Result finish_stored(struct http_exchange *exchange, struct blob_relay *relay)
