@@ -128,7 +128,8 @@ TEST(the_oldest_files_go)
     }
     all = read_since(0);
     last = read_since(4990);
-    ck_assert_uint_le(bytes_on_disk(&files), MAX_BYTES);
+    ck_assert_uint_le(bytes_on_disk(&files), MAX_BYTES / 4); /* They are compressed. */
+    ck_assert_uint_le(all.count, MAX_BYTES / LINE_BYTES);
     ck_assert_uint_ge(files, 4);
     ck_assert_uint_ge(all.count, MAX_BYTES / 2 / LINE_BYTES);
     ck_assert_uint_eq(all.newest_ms, 5000);
@@ -148,7 +149,8 @@ TEST(the_oldest_files_go_first_after_restarts_too)
             open_trail();
         }
     }
-    ck_assert_uint_lt(read_since(0).count, 2000);
+    ck_assert_uint_lt(read_since(0).count, MAX_BYTES / LINE_BYTES);
+    ck_assert_uint_gt(read_since(0).count, MAX_BYTES / LINE_BYTES / 2);
     ck_assert_uint_eq(read_since(2001 - read_since(0).count).count, read_since(0).count);
 }
 
@@ -227,8 +229,11 @@ static char *read_rest(struct audit_position *position)
 
     (void)read_since(0); /* This waits for the writer. */
     do {
+        const size_t len = lines.len;
+
         before = *position;
-        ck_assert_int_eq(audit_trail_read_next(trail, position, 50 * LINE_BYTES, &lines), 0);
+        ck_assert_int_eq(audit_trail_read_next(trail, position, 5 * LINE_BYTES, &lines), 0);
+        ck_assert_uint_le(lines.len - len, 70 * LINE_BYTES); /* One encrypted line. */
     } while (memcmp(&before, position, sizeof before) != 0);
     return mem_string(buffer_text(&lines));
 }

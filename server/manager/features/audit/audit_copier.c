@@ -87,7 +87,7 @@ static void pause_for(struct audit_copier *copier, uint64_t delay_ms)
 static void advance(struct audit_copier *copier)
 {
     copier->copied = copier->next;
-    pause_for(copier, copier->request.len > BATCH_BYTES / 2 ? 0 : POLL_MS);
+    pause_for(copier, copier->request.len >= BATCH_BYTES / 2 ? 0 : POLL_MS);
 }
 
 static void on_sent(struct inquiry *inquiry)

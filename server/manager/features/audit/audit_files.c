@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -39,8 +40,8 @@ static int compare(const void *a, const void *b)
 static struct audit_file *add_file(struct audit_files *files, uint64_t number, uint64_t bytes)
 {
     files->items = mem_resize(files->items, files->count + 1, sizeof *files->items);
-    files->items[files->count] =
-        (struct audit_file){.number = number, .bytes = bytes, .newest_ms = UINT64_MAX};
+    files->items[files->count] = (struct audit_file){
+        .number = number, .bytes = bytes, .plain_bytes = bytes, .newest_ms = UINT64_MAX};
     return &files->items[files->count++];
 }
 
@@ -69,41 +70,62 @@ static int find_files(struct audit_files *files)
     return err_up(r);
 }
 
+static int read_plain(const struct audit_files *files, const char *path, struct buffer *out)
+{
+    scope(buffer_fini) struct buffer stored = {0};
+    int r = file_read(path, SIZE_MAX, &stored);
+
+    if (r == 0)
+        audit_lines_open(files->keys.keyring, &(struct bytes){stored.base, stored.len}, SIZE_MAX,
+                         out);
+    return err_up(r);
+}
+
 static int convert_file(struct audit_files *files, struct audit_file *file, const char *path)
 {
-    scope(buffer_fini) struct buffer stored = {0}, plain = {0};
-    const struct buffer *converted = files->keys.encrypts ? &stored : &plain;
-    char first;
-    int r;
+    scope(buffer_fini) struct buffer plain = {0}, sealed = {0};
+    const struct buffer *converted = files->keys.encrypts ? &sealed : &plain;
+    int r = read_plain(files, path, &plain);
 
-    if (file_read_into(path, &first, 1) != 1 ||
-        (first == AUDIT_SEALED_MARK) == files->keys.encrypts)
-        return 0;
-    r = file_read(path, SIZE_MAX, &stored);
     if (r < 0)
         return err_up(r);
-    audit_lines_open(files->keys.keyring, buffer_bytes(&stored), &plain);
-    buffer_clear(&stored);
     if (files->keys.encrypts)
-        audit_lines_seal(files->keys.keyring, buffer_bytes(&plain), &stored);
+        audit_lines_seal(files->keys.keyring, buffer_bytes(&plain), &sealed);
     r = file_replace(path, buffer_bytes(converted), 0600, FILE_FSYNC);
     if (r < 0)
         return err_up(r);
     file->bytes = converted->len;
+    file->plain_bytes = plain.len;
     files->were_converted = true;
     return 0;
 }
 
-/* A file that cannot be converted stays readable, and is tried again at the next start. */
-static void convert_files(struct audit_files *files)
+/* Only the last file is read, because the others were full. */
+static uint64_t measure_sealed(const struct audit_files *files, const struct audit_file *file,
+                               const char *path)
 {
-    for (size_t i = 0; i < files->count; i++) {
-        scope(text_free) char *path = audit_file_path(files, files->items[i].number);
-        int r = convert_file(files, &files->items[i], path);
+    scope(buffer_fini) struct buffer plain = {0};
+    const bool is_last = file == &files->items[files->count - 1];
 
-        if (r < 0)
-            log_warning("disk.file_unconverted file=\"%s\" error=\"%s\"", path, strerror(-r));
-    }
+    if (is_last && read_plain(files, path, &plain) == 0)
+        return MAX(file->bytes, plain.len);
+    return MAX(file->bytes, files->file_bytes);
+}
+
+/* A file that cannot be converted stays readable, and is tried again at the next start. */
+static void adopt_file(struct audit_files *files, struct audit_file *file)
+{
+    scope(text_free) char *path = audit_file_path(files, file->number);
+    char first;
+    int r;
+
+    if (file_read_into(path, &first, 1) != 1)
+        return;
+    if (first == AUDIT_SEALED_MARK)
+        file->plain_bytes = measure_sealed(files, file, path);
+    r = (first == AUDIT_SEALED_MARK) != files->keys.encrypts ? convert_file(files, file, path) : 0;
+    if (r < 0)
+        log_warning("disk.file_unconverted file=\"%s\" error=\"%s\"", path, strerror(-r));
 }
 
 int audit_files_open(const char *dir, uint64_t max_bytes, struct file_keys keys,
@@ -118,10 +140,10 @@ int audit_files_open(const char *dir, uint64_t max_bytes, struct file_keys keys,
                                 .fd = -1,
                                 .keys = keys};
     r = mkdir(out->dir, 0700) < 0 && errno != EEXIST ? err_new(-errno) : find_files(out);
-    if (r == 0 && keys.keyring)
-        convert_files(out);
-    else if (r == 0 && keys.encrypts)
+    if (r == 0 && keys.encrypts && !keys.keyring)
         r = err_new(-ENOKEY);
+    for (size_t i = 0; r == 0 && keys.keyring && i < out->count; i++)
+        adopt_file(out, &out->items[i]);
     if (r < 0)
         audit_files_close(out);
     return err_up(r);
@@ -143,7 +165,7 @@ static uint64_t all_bytes(const struct audit_files *files)
     uint64_t bytes = 0;
 
     for (size_t i = 0; i < files->count; i++)
-        bytes += files->items[i].bytes;
+        bytes += files->items[i].plain_bytes;
     return bytes;
 }
 
@@ -236,6 +258,7 @@ int audit_files_append(struct audit_files *files, struct bytes lines, uint64_t o
                        uint64_t newest_ms)
 {
     struct audit_file *last = files->count > 0 ? &files->items[files->count - 1] : NULL;
+    const size_t plain_bytes = lines.len;
     scope(buffer_fini) struct buffer sealed = {0};
     int r = 0;
 
@@ -243,7 +266,7 @@ int audit_files_append(struct audit_files *files, struct bytes lines, uint64_t o
         audit_lines_seal(files->keys.keyring, lines, &sealed);
         lines = buffer_bytes(&sealed);
     }
-    if (!last || last->bytes + lines.len > files->file_bytes || is_deleted(files->fd))
+    if (!last || last->plain_bytes + plain_bytes > files->file_bytes || is_deleted(files->fd))
         r = start_file(files, last);
     else if (files->fd < 0)
         r = reopen_last(files, last);
@@ -258,6 +281,7 @@ int audit_files_append(struct audit_files *files, struct bytes lines, uint64_t o
         return err_up(r);
     }
     last->bytes += lines.len;
+    last->plain_bytes += plain_bytes;
     last->oldest_ms = oldest_ms < last->oldest_ms ? oldest_ms : last->oldest_ms;
     last->newest_ms = newest_ms > last->newest_ms ? newest_ms : last->newest_ms;
     return 0;

@@ -13,6 +13,7 @@
 struct audit_file {
     uint64_t number;
     uint64_t bytes;
+    uint64_t plain_bytes; /* The limits apply to this, so that compression slows no lookup. */
     /* Time span of its records; 0 and UINT64_MAX if not known yet. */
     uint64_t oldest_ms, newest_ms;
 };

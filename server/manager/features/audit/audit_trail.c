@@ -290,7 +290,8 @@ static void scan_audit_file(struct audit_trail *trail, const struct audit_file *
         log_warning("audit.unread file=\"%s\" error=\"%s\"", path, strerror(-r));
         return;
     }
-    if (audit_lines_open(trail->files.keys.keyring, buffer_bytes(&stored), &lines) > 0 &&
+    if (audit_lines_open(trail->files.keys.keyring, &(struct bytes){stored.base, stored.len},
+                         SIZE_MAX, &lines) > 0 &&
         file->newest_ms == UINT64_MAX)
         log_warning("audit.unread file=\"%s\" error=\"some records cannot be decrypted\"", path);
     read_lines(&lines, reader, &read);
@@ -344,7 +345,7 @@ int audit_trail_read_next(struct audit_trail *trail, struct audit_position *posi
 {
     scope(buffer_fini) struct buffer part = {0};
     scope(text_free) char *path = NULL;
-    const uint8_t *last;
+    struct bytes rest;
     uint64_t len;
     int r;
 
@@ -359,12 +360,9 @@ int audit_trail_read_next(struct audit_trail *trail, struct audit_position *posi
     r = read_part(path, position->offset, len, &part);
     if (r < 0)
         return err_up(r);
-    last = part.len > 0 ? memrchr(part.base, '\n', part.len) : NULL;
-    if (last) {
-        len = (uint64_t)(last + 1 - part.base);
-        audit_lines_open(trail->files.keys.keyring, buffer_bytes(&part), out);
-    }
-    position->offset += len;
+    rest = buffer_bytes(&part);
+    audit_lines_open(trail->files.keys.keyring, &rest, out->len + max_bytes / 2, out);
+    position->offset += rest.len < part.len ? part.len - rest.len : len;
     return 0;
 }
 
@@ -406,8 +404,7 @@ int audit_trail_open(const char *dir, uint64_t max_bytes, struct file_keys keys,
 
     init_locks(trail);
     r = audit_files_open(dir, max_bytes, keys, &trail->files);
-    /* A batch must still fit in a file when it is encrypted. */
-    trail->waiting_max = MIN(trail->files.file_bytes / 32 * 31, WAITING_BYTES);
+    trail->waiting_max = MIN(trail->files.file_bytes, WAITING_BYTES);
     if (r == 0)
         r = -pthread_create(&trail->writer, NULL, writer_main, trail);
     if (r < 0) {

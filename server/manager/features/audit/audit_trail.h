@@ -59,7 +59,8 @@ struct audit_position {
 struct audit_position audit_trail_resume(const struct audit_trail *trail,
                                          struct audit_position saved);
 
-/* Append some of the written lines that follow `position`, at most `max_bytes`, and advance it. It
- * stays only at the end of the trail. Lines that are gone or longer are skipped. Thread-safe. */
+/* Append some of the written lines that follow `position`, until they have half of
+ * `max_bytes`, and advance it. It stays only at the end of the trail. Lines that are gone, or
+ * longer than `max_bytes`, are skipped. Thread-safe. */
 int audit_trail_read_next(struct audit_trail *trail, struct audit_position *position,
                           size_t max_bytes, struct buffer *out);
