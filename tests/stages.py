@@ -166,6 +166,7 @@ def download_tools(run, tests, with_slow=False):
     if with_slow:
         tools["E2E_MOTO"] = ("moto", "E2E_MOTO", [ROOT / "deploy/from-conda-forge"], ["moto_server", "moto", "docker-py"])
         tools["E2E_MONGODB"] = ("mongodb", "E2E_MONGODB", [ROOT / "deploy/from-conda-forge"], ["mongod", "mongodb"])
+        tools["E2E_MYSQL"] = ("mysql", "E2E_MYSQL", [ROOT / "deploy/from-conda-forge"], ["mysqld", "mysql-server", "mysql-client"])
         tools["E2E_PACKAGES"] = ("packages", "import packages", [E2E / "packages.py"], [])
         tools["E2E_APPLICATIONS"] = ("applications", "import applications", [E2E / "applications.py"], [])
     sources = "".join(pathlib.Path(str(test).partition("::")[0]).read_text() for test in tests)

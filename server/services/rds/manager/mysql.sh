@@ -8,12 +8,14 @@ server=mysqld client=mysql tool=mysql login='--no-defaults --user=root'
 admin="$login --socket=/tmp/mysql.sock"
 answers() { ${tool}admin $admin ping; }
 
-# MySQL's clone plugin would leave the tables of other storage engines empty.
+query() { $client $admin -Ne "$1"; }
+own="table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+plain_tables="information_schema.tables WHERE $own AND engine NOT IN ('InnoDB', 'MEMORY')"
+
 can_copy_files() {
   [ $server = mysqld ] || { has mariadb-backup; return; }
-  [ "$($client $admin -Ne "SELECT COUNT(*) AND NOT EXISTS (SELECT 1 FROM information_schema.tables
-    WHERE engine NOT IN ('InnoDB', 'MEMORY', 'PERFORMANCE_SCHEMA')
-      AND (table_schema, table_name) NOT IN (('mysql', 'general_log'), ('mysql', 'slow_log')))
+  [ "$(query "SELECT COUNT(*) AND NOT EXISTS (SELECT 1 FROM $plain_tables AND engine NOT IN
+      ('MyISAM', 'MRG_MYISAM', 'CSV', 'ARCHIVE', 'BLACKHOLE', 'FEDERATED'))
     FROM information_schema.plugins WHERE plugin_name = 'clone' AND plugin_status = 'ACTIVE'")" = 1 ]
 }
 
@@ -22,20 +24,57 @@ run_backup() {
   mariadb-backup "$@" 2>/tmp/backup.log || fail "$(tail -n 5 /tmp/backup.log)"
 }
 
+# Run statements in the session that holds the locks, and wait for them.
+in_session() {
+  printf '%s; SELECT 1;\n' "$1" >&7
+  read -r _ <&8 || fail 'cannot hold a read lock on the tables that are not InnoDB'
+}
+
+# MySQL's clone plugin copies only InnoDB's tables. The others are copied as files, and are locked
+# against writes throughout, so that all are of one instant. No table is created meanwhile.
+clone() {
+  mkdir $1/plain; mkfifo $1/in $1/out
+  $client $admin -N --unbuffered --skip-reconnect <$1/in >$1/out &
+  exec 7>$1/in 8<$1/out; rm $1/in $1/out
+  in_session "SET lock_wait_timeout = 60, wait_timeout = 86400, group_concat_max_len = 1 << 30;
+    LOCK INSTANCE FOR BACKUP;
+    SELECT IFNULL(CONCAT('FLUSH TABLES ', GROUP_CONCAT(sys.quote_identifier(table_schema), '.',
+      sys.quote_identifier(table_name)), ' WITH READ LOCK'), 'DO 0') INTO @flush FROM $plain_tables;
+    PREPARE locking FROM @flush; EXECUTE locking"
+  query "CLONE LOCAL DATA DIRECTORY '$1/db'"
+  (cd $live/db || exit
+    for file in */*.MY[DI] */*.MRG */*.CS[VM] */*.ARZ; do
+      [ ! -e "$file" ] || [ "${file%/*}" = mysql ] || cp -p --parents -- "$file" $1/plain
+    done)
+  in_session 'UNLOCK TABLES'
+  exec 7>&-; wait $!
+  rmdir $1/plain 2>/dev/null || mv $1/db $1/innodb
+}
+
 copy_files() {
   chown mysql $1
-  [ $server = mariadbd ] || { $client $admin -e "CLONE LOCAL DATA DIRECTORY '$1/db'"; return; }
+  [ $server = mariadbd ] || { clone $1; return; }
   run_backup $admin --backup --target-dir=$1/db
   run_backup --no-defaults --prepare --target-dir=$1/db
 }
 
-# A snapshot has either the data directory db, or all.sql. Without --flush-privileges, loading the
-# latter fails at a view whose definer is not loaded yet.
+# Without --flush-privileges, loading a dump fails at a view whose definer is not loaded yet.
+write_text() {
+  column=$(query "SELECT CONCAT_WS('.', table_schema, table_name, column_name)
+    FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
+    WHERE $own AND table_type <> 'VIEW' AND data_type = 'float' AND numeric_scale IS NULL LIMIT 1")
+  [ -z "$column" ] || fail "a text dump would round the FLOAT column $column: use an image with \
+mariadb-backup or MySQL's clone plugin, or change it to DOUBLE"
+  plain_count=$(query "SELECT COUNT(*) FROM $plain_tables") isolation=--lock-all-tables
+  [ $plain_count != 0 ] || isolation=--single-transaction
+  ${tool}dump $admin --all-databases $isolation --routines --events --hex-blob \
+    --flush-privileges --max-allowed-packet=1G >$1/all.sql
+}
+
+# A snapshot has the data directory db, or its parts innodb and plain, or all.sql.
 dump() {
   mkdir $1
-  if can_copy_files; then copy_files $1; return; fi
-  ${tool}dump $admin --all-databases --single-transaction --routines --events --hex-blob \
-    --flush-privileges --max-allowed-packet=1G >$1/all.sql
+  if can_copy_files; then copy_files $1; else write_text $1; fi
 }
 
 # Some of RDS's parameters are not server options. The time zone tables are empty.
@@ -85,9 +124,12 @@ master_sql() {
 set_password() { master_sql | run_sql "$@"; }
 
 # The first start on copied files finishes their recovery, which may outlast a start for clients.
+# On a clone it also empties the tables that are not InnoDB.
 restore() {
-  if [ -d $backup/db ]; then cp -a $backup/db "$1"; chown -R mysql "$1"; run_sql "$@" </dev/null
-  else install_tables "$@"; run_sql "$@" <$backup/all.sql; fi
+  [ ! -e $backup/all.sql ] || { install_tables "$@"; run_sql "$@" <$backup/all.sql; return; }
+  if [ -d $backup/db ]; then cp -a $backup/db "$1"; else cp -a $backup/innodb "$1"; fi
+  chown -R mysql "$1"; run_sql "$@" </dev/null
+  [ ! -d $backup/plain ] || { cp -R $backup/plain/. "$1"; chown -R mysql "$1"; }
 }
 
 initialize() {
