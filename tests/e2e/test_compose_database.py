@@ -196,6 +196,19 @@ def test_a_failed_change_returns_to_the_single_database(lab, postgres, tmp_path)
 
 
 @pytest.mark.slow
+def test_unlogged_tables_are_emptied_only_if_that_is_asked_for(lab, postgres, tmp_path):
+    shop = Shop(lab, tmp_path / "unlogged", postgres)
+    shop.define().up()
+    shop.sql("create unlogged table blank (n serial primary key); create unlogged table carts as select 7")
+    assert "would empty the unlogged table orders.carts" in shop.define(**{KEY: True}).fails()
+    shop.visitor.wait_served()
+    assert shop.sql("table carts") == "7"
+    shop.define(**{KEY: True}, environment=shop.db["environment"] | {"POSTGRES_EMPTY_UNLOGGED_TABLES": "yes"}).up()
+    assert shop.instances()
+    shop.run("down", "-v")
+
+
+@pytest.mark.slow
 def test_a_new_database_runs_its_scripts_once_and_only_completely(lab, postgres, tmp_path):
     shop = Shop(lab, tmp_path / "new_shop", postgres).define(**{KEY: True})
     script = shop.path / "scripts/then.sql"

@@ -31,6 +31,27 @@ run_entry_script() {
   kill -INT $!; wait $!
 }
 
+# Standbys get no rows of unlogged tables. Each such table has a file NUMBER_init. Without
+# background workers, no subscription advances, which the original would miss after a refusal.
+check_unlogged() {
+  local data=$1 query='psql -XAtq -v ON_ERROR_STOP=1 -h /tmp -p 5431 -U rdsadmin' name; shift
+  [ "${POSTGRES_EMPTY_UNLOGGED_TABLES-}" != yes ] && ls $data/base/*/*_init >/dev/null 2>&1 || return 0
+  echo 'local all rdsadmin trust' >/tmp/adoption.hba
+  $as_owner postgres -D $data "$@" --hba_file=/tmp/adoption.hba -h '' -k /tmp -p 5431 --ssl=off \
+    --max_worker_processes=0 &
+  until pg_isready -q -h /tmp -p 5431 -U rdsadmin; do runs $! || exit 1; sleep 0.1; done
+  $query -d template1 -c 'SELECT datname FROM pg_database WHERE datallowconn' >/tmp/databases
+  while IFS= read -r name; do
+    PGDATABASE=$name $query <<'END'
+SELECT format('SELECT %L FROM ONLY %s LIMIT 1', current_database() || '.' || oid::regclass, oid::regclass)
+  FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r' \gexec
+END
+  done </tmp/databases >/tmp/unlogged
+  kill -INT $!; wait $!
+  [ ! -s /tmp/unlogged ] || fail "replication would empty the unlogged table $(head -n 1 /tmp/unlogged): \
+use ALTER TABLE ... SET LOGGED, or set POSTGRES_EMPTY_UNLOGGED_TABLES=yes"
+}
+
 adopt() {
   local data=$1; shift
   check_options "$@"
@@ -46,4 +67,5 @@ adopt() {
   { echo "DO 'BEGIN IF to_regrole(''rdsadmin'') IS NULL THEN CREATE ROLE rdsadmin; END IF; END'"
     echo 'ALTER ROLE rdsadmin LOGIN SUPERUSER'
   } | run_sql $data "$@" --synchronous_commit=local
+  check_unlogged $data "$@"
 }
