@@ -223,13 +223,12 @@ def test_doctor_reports_services_that_are_at_risk_or_do_not_run(cluster):
     done = cluster.reports(
         *(rf"^risk \[zone-loss\] zone {zone}: without it, 1 of the 2 tasks of service big would fit nowhere: RESOURCE:MEMORY" for zone in "ab"),
         r"zone .: without it, service single would be down until it is replaced",
-        r"service writer would be down until it is replaced.*\n +It is exclusive, so a second task could damage its data",
         r"zone c: without it, 1 of the 1 tasks of service zonal would fit nowhere: it has no subnet in another zone",
         r"zone d: without it, service db .* held by the volume pg$",
         r"zone .: without it, service loose would start elsewhere without the data of the volume files",
         r"^risk \[backup\] volume pg: it has no backup",
         r"^problem \[service\] service broken: its tasks fail to start")
-    assert "service web" not in done.stdout
+    assert "service web" not in done.stdout and "service writer would be down" not in done.stdout
     cluster.site.client().delete_service(service="broken", force=True)
 
 

@@ -79,7 +79,6 @@ static char *shortage_cause(const struct harm *harm, const char *zone)
                       harm->count, harm->desired_count, reason);
 }
 
-/* A database that waits for a lease is Multi-AZ, and that wait is its failover. */
 static char *cause_of(const struct harm *harm, const char *zone, bool is_database)
 {
     if (harm->kind == HARM_SHORTAGE)
@@ -87,9 +86,7 @@ static char *cause_of(const struct harm *harm, const char *zone, bool is_databas
     if (harm->kind == HARM_NO_MAJORITY)
         return mem_format("at least half of its members are in %s", zone);
     if (is_database)
-        return harm->kind == HARM_AWAITS_LEASE
-                   ? NULL
-                   : mem_format("it is a single-AZ database in %s", zone);
+        return mem_format("it is a single-AZ database in %s", zone);
     if (harm->volume)
         return mem_format("its volume %s is only in %s", harm->volume, zone);
     if (harm->desired_count == 1)
@@ -117,9 +114,6 @@ static void report_harm(void *context, const struct harm *harm)
     } texts[] = {
         [HARM_INTERRUPTED] = {"would be down until it is replaced, since it runs nowhere else",
                               "Run at least two tasks, in different zones."},
-        [HARM_AWAITS_LEASE] = {"would be down until it is replaced, since it runs nowhere else",
-                               "It is exclusive, so a second task could damage its data. A shorter "
-                               "cais:lease shortens the outage."},
         [HARM_HELD] = {"would be down until the zone returns, since it is held by the volume ",
                        "`cais volumes restore` would continue from its standby copy. To have that "
                        "done by itself, tag the service cais:failover-after=30."},
@@ -134,6 +128,9 @@ static void report_harm(void *context, const struct harm *harm)
     scope(text_free) char *service = NULL;
     scope(text_free) char *zone = survival->zone ? mem_format("zone %s", survival->zone) : NULL;
 
+    /* An exclusive service must have one task, and the wait for its lease is its failover. */
+    if (harm->kind == HARM_AWAITS_LEASE)
+        return;
     if (survival->error == 0)
         survival->error = service_subject(survival->txn, harm->service_seq, &service);
     if (survival->error < 0)
