@@ -231,6 +231,18 @@ def test_a_task_does_not_start_empty_on_another_pool(lab, pooled):
 
 
 @pytest.mark.slow
+def test_a_volume_is_not_shown_as_present_while_no_worker_has_the_pool(lab, pooled):
+    volume, _ = pooled
+    for worker in lab.workers():
+        lab.cais("stop", worker)
+    wait_until("it is trouble", lambda: "NO POOL" in lab.run_cais("volumes", "list", "--dir", lab.directory).stdout)
+    assert "No connected worker has the file system pool" in str(volume.show())
+    for worker in lab.workers():
+        lab.cais("cont", worker)
+    wait_until("the pool is back", lambda: volume.show()["copies"][0]["workerState"] == "pool" and are_workers_connected(lab))
+
+
+@pytest.mark.slow
 def test_a_full_pool_loses_nothing(lab, image):
     volume = Volume(lab, "large", image)
     (volume.create() / "large").write_bytes(os.urandom(2 << 20))

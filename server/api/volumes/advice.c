@@ -110,6 +110,11 @@ static void advise_on_copy(struct advice *advice, const Operator__VolumeCopy *co
     else if (text_equals(copy->state, "superseded"))
         HINT(advice, "The old copy on %s is no longer used. Delete it with %s.", place_of(copy),
              removal);
+    else if (text_equals(copy->worker_state, "no-pool"))
+        TROUBLE(advice,
+                "No connected worker has the file system pool, where its directory is %s. Give the "
+                "workers that pool. If it is gone for good, give them a new one, and %s.",
+                copy->pool_directory, recovery);
     else if (copy->pool_directory)
         HINT(advice, "Its directory in the file system pool is %s.", copy->pool_directory);
     else if (is_usable)

@@ -176,13 +176,16 @@ static int add_pool_copy(struct txn *txn, const Volume__Volume *volume, Operator
     Operator__VolumeCopy *out = (void *)message_new(&operator__volume_copy__descriptor);
     scope(sites_fini) struct sites sites = {0};
     int r = sites_read(txn, volume, &sites);
+    bool is_reachable = false;
 
+    if (r == 0)
+        r = pool_is_reachable(txn, &is_reachable);
     ADD(described, copies, out);
     described->copy_count++;
     described->usable_count++;
     out->worker = mem_string(VOLUME_POOL_WORKER);
     out->worker_id = mem_string(VOLUME_POOL_WORKER);
-    out->worker_state = mem_string("pool");
+    out->worker_state = mem_string(is_reachable ? "pool" : "no-pool");
     out->state = mem_string(volume->pool_is_filled ? "present" : "claimed");
     out->pool_directory = mem_format(VOLUME_POOL_PATH, volume->pool_id, volume->name);
     SET(out, user_count, 0);

@@ -17,6 +17,26 @@ bool pool_is_on_worker(const State__Worker *worker)
             attribute_find(worker, EFS_ANY_ATTRIBUTE));
 }
 
+int pool_is_reachable(struct txn *txn, bool *out)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &worker_table);
+    const State__Worker *worker;
+
+    *out = false;
+    while (!*out && scan_next(&scan, &worker)) {
+        scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
+        int r;
+
+        if (worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE || !pool_is_on_worker(worker))
+            continue;
+        r = table_worker_usage(txn, worker->seq, &usage);
+        if (r < 0)
+            return err_up(r);
+        *out = r == 0 && usage->connected;
+    }
+    return err_up(scan.error);
+}
+
 char *pool_worker_obstacle(const State__Worker *worker)
 {
     if (pool_is_on_worker(worker))

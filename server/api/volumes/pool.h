@@ -9,6 +9,9 @@
 
 bool pool_is_on_worker(const State__Worker *worker);
 
+/* Set *out to whether any connected worker has the pool. */
+int pool_is_reachable(struct txn *txn, bool *out);
+
 /* Say why pool_is_on_worker() is false. */
 char *pool_worker_obstacle(const State__Worker *worker);
 

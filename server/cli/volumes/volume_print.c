@@ -156,6 +156,8 @@ static void add_state(struct table *table, const json_t *copy, const json_t *job
         append_item(&words, "no copy");
     else if (reply_has_text(copy, "state", "missing"))
         append_item(&words, "MISSING");
+    else if (reply_has_text(copy, "workerState", "no-pool"))
+        append_item(&words, "NO POOL");
     else if (reply_text(copy, "problem"))
         append_item(&words, "REMOVAL FAILED");
     else if (is_usable && json_is_true(json_object_get(copy, "startedEmpty")))

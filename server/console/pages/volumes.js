@@ -40,7 +40,7 @@ function users({ volume: { cluster }, copy }) {
 }
 
 /** @param {Row} row */
-const worker = ({ copy }) => copy?.workerState === 'removed' || copy?.workerState === 'pool' ? copy.worker
+const worker = ({ copy }) => copy?.workerState === 'removed' || copy?.workerId === '@pool' ? copy.worker
     : copy && h('a', { href: `#/machines/${copy.workerId}` }, copy.worker);
 
 /** @param {Row} row */

@@ -35,6 +35,8 @@ export function copyState(copy) {
         return ['bad', copy.problem ? 'Removal failed' : 'Missing'];
     if (copy.state !== 'present' && copy.state !== 'claimed')
         return [copy.state === 'superseded' ? 'idle' : 'busy', sentenceCase(copy.state)];
+    if (copy.workerState === 'no-pool')
+        return ['bad', 'No pool'];
     if (copy.workerState !== 'connected' && copy.workerState !== 'pool')
         return ['bad', `Worker ${copy.workerState}`];
     if (copy.startedEmpty)
