@@ -185,6 +185,24 @@ groups:
             {{ $labels.volume }} has no current standby copy, so the loss of its machine would cost
             data. Read why: cais volumes show {{ $labels.volume }} --cluster {{ $labels.cluster }}
 
+      - alert: CaisPoolHasSplitBrain
+        expr: max by (job) (cais_pool_split_brain) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Files of the replicated pool cannot be used, because no running replica has all their
+            changes. Start all replicas, or choose the one to keep: docs/guides/replicated-pool.md
+
+      - alert: CaisPoolIsNotHealed
+        expr: max by (job) (cais_pool_backlog_files + cais_pool_replicas_unavailable) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A replica of the pool is down or lacks changes, so stop no machine. Read which: cais
+            doctor
+
       - alert: CaisVolumeBackupFails
         expr: |
           max by (job, cluster, volume) (

@@ -6,6 +6,7 @@
 #include "proto/codec/message.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/machine_checks/pool_replica.h"
 #include "server/system/log.h"
 #include "server/system/procfs.h"
 #include "server/system/program.h"
@@ -16,6 +17,25 @@ enum { COMMAND_MS = 60000 };
 static bool can_reboot(const struct machine_state *state)
 {
     return state->reboot_command && *state->reboot_command;
+}
+
+static void on_work_done(uv_work_t *work, int status)
+{
+    struct machine_job *job = work->data;
+
+    (void)status;
+    job->is_running = false;
+    if (job->on_done)
+        job->on_done(job->context);
+    else
+        machine_job_close(job);
+}
+
+static void start_work(struct machine_job *job, uv_loop_t *loop, uv_work_cb run)
+{
+    job->is_running = true;
+    job->work.data = job;
+    must_succeed(uv_queue_work(loop, &job->work, run, on_work_done));
 }
 
 /* ---- Describe */
@@ -35,7 +55,14 @@ static void add_addresses(Ask__Machine *machine)
     uv_free_interface_addresses(all, count);
 }
 
-static void describe(struct machine_job *job, const struct machine_state *state,
+static void measure_replica(uv_work_t *work)
+{
+    struct machine_job *job = work->data;
+
+    job->machine->pool_replica = pool_replica_measure("");
+}
+
+static void describe(struct machine_job *job, uv_loop_t *loop, const struct machine_state *state,
                      const char *boot_id)
 {
     job->machine = (Ask__Machine *)message_new(&ask__machine__descriptor);
@@ -44,6 +71,10 @@ static void describe(struct machine_job *job, const struct machine_state *state,
     job->machine->is_shutting_down = state->is_shutting_down;
     add_addresses(job->machine);
     job->problem = mem_string(state->problem);
+    if (state->has_pool)
+        start_work(job, loop, measure_replica);
+    else
+        job->machine->pool_replica = (void *)message_new(&ask__pool_replica__descriptor);
 }
 
 /* ---- Reboot */
@@ -65,25 +96,11 @@ static void run_command(uv_work_t *work)
             mem_format("its --reboot-command failed: %s", r < 0 ? strerror(-r) : problem);
 }
 
-static void on_command_done(uv_work_t *work, int status)
-{
-    struct machine_job *job = work->data;
-
-    (void)status;
-    job->is_running = false;
-    if (job->on_done)
-        job->on_done(job->context);
-    else
-        machine_job_close(job);
-}
-
 static void start_command(struct machine_job *job, uv_loop_t *loop, const char *command)
 {
     log_info("shutdown.reboot_requested");
     job->command = mem_string(command);
-    job->is_running = true;
-    job->work.data = job;
-    must_succeed(uv_queue_work(loop, &job->work, run_command, on_command_done));
+    start_work(job, loop, run_command);
 }
 
 /* ---- lifecycle */
@@ -99,7 +116,7 @@ struct machine_job *machine_job_open(uv_loop_t *loop, struct machine_state state
     job->on_done = on_done;
     job->context = context;
     if (request->what_case == ASK__QUESTION__WHAT_DESCRIBE)
-        describe(job, &state, boot_id);
+        describe(job, loop, &state, boot_id);
     else if (!can_reboot(&state))
         job->problem = mem_string("it has no --reboot-command");
     else if (strcmp(request->reboot->boot_id, boot_id) != 0)

@@ -13,6 +13,7 @@ struct machine_state {
     const char *reboot_command;
     const char *problem; /* Why it does not serve its load balancers. */
     bool is_shutting_down;
+    bool has_pool; /* It has a file system pool. */
 };
 
 struct machine_job {

@@ -6,6 +6,7 @@
 #include "proto/codec/unpacking.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/machine_checks/pool_replica.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/check.h"
@@ -113,6 +114,8 @@ static void measure(uv_work_t *work)
     meter->usage = mem_new(Worker__Usage);
     worker__usage__init(meter->usage);
     usage_of_worker(meter->dir, meter->usage);
+    if (meter->config.has_pool)
+        meter->usage->pool_replica = pool_replica_measure("");
     free(meter->problem);
     meter->problem = meter->oci ? check_impaired(meter->dir, meter->oci) : NULL;
 }

@@ -22,6 +22,7 @@ struct meter_config {
     const char *dir;                 /* The worker's directory. */
     const struct oci_choice *choice; /* The OCI runtime in use; NULL without containers. */
     const struct prefetch *prefetch; /* Borrowed too; may be NULL. */
+    bool has_pool;                   /* Its replica of the pool is measured too. */
     const Worker__RegisterRequest *identity;
     /* Called after each check with the reason why the worker cannot start tasks, or "". The string
      * is borrowed. May be NULL. */

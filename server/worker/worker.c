@@ -73,6 +73,7 @@ struct worker {
     bool serves_balancers; /* These three fields are saved for reopening the balancer. */
     bool encrypts;
     bool has_containers;
+    bool has_pool;
     bool lacks_filter;  /* It refuses containers that security groups protect. */
     bool runs_programs; /* The worker runs real (not hollow) tasks or a load balancer. */
     bool is_leaving;
@@ -584,6 +585,7 @@ static struct machine_state machine_state(void *context)
         .reboot_command = worker->reboot_command,
         .problem = serving_problem(worker),
         .is_shutting_down = shutdown_has_started(worker->shutdown),
+        .has_pool = worker->has_pool,
     };
 }
 
@@ -619,12 +621,14 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
                   .context = worker});
     worker->shutdown = shutdown_open(loop, worker->link, worker->core);
     open_prefetch(worker, loop, config);
+    worker->has_pool = file_system_settings_have_own_pool(config->file_systems);
     worker->lacks_filter =
         config->oci && config->filter_impairment && !loopback_contains(config->address);
     worker->meter = meter_new(loop, &(struct meter_config){.link = worker->link,
                                                            .dir = worker->dir,
                                                            .choice = worker->choice,
                                                            .prefetch = worker->prefetch,
+                                                           .has_pool = worker->has_pool,
                                                            .identity = identity,
                                                            .on_checked = on_health_checked,
                                                            .context = worker});

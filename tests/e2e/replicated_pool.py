@@ -29,7 +29,7 @@ PAGE = guide.GUIDES / "replicated-pool.md"
 FILES = pathlib.Path(__file__).resolve().parent / "site_pool"
 PROGRAMS = ("redis-server", "sqlite3")
 WRITE_S = 30  # A client waits for a write while the pool pauses.
-APT_GET = '#!/bin/sh\nshift 2\nexec dpkg --status "$@" >/dev/null\n'  # The machines share the real one's packages.
+APT_GET = '#!/bin/sh\nshift 3\nexec dpkg --status "$@" >/dev/null\n'  # The machines share the real one's packages.
 
 # The pool's directories are on the machine's disk, and its logs outside. The script is where the package has it.
 PRIVATE = """

@@ -3,7 +3,9 @@
 The series has today's date as its seed. CAIS_SEED chooses another, and E2E_FAULTS its length. Use pytest -s to see the progress.
 """
 import os
+import re
 import socket
+import struct
 import time
 
 import pytest
@@ -12,6 +14,7 @@ import guide
 import harness
 import machines
 import replicated_pool
+import site_cluster
 from site_cluster import RECOVERY_S
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(replicated_pool.missing() is not None, reason=str(replicated_pool.missing()))]
@@ -19,6 +22,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(replicated_pool.missing() is 
 INJECTS_FAULTS = True
 SCRIPT = "/usr/share/cais/gluster-pool"
 GLUSTERD_PORT = 24007
+POOL_PORTS = range(GLUSTERD_PORT, 24020)
 LOCKER = """
 import fcntl, itertools, signal
 with open("/mnt/pool/locked", "w") as file:
@@ -60,12 +64,13 @@ def test_a_process_that_is_killed_in_a_call_for_a_lock_does_not_hang_the_pool(si
 def test_a_replaced_machine_gets_all_files(site):
     a, _, c = site.machines.values()
     c.cut_power()
-    away = f"file system pool: the replica {c.address}:/srv/cais-pool/brick of the GlusterFS volume cais does not respond"
+    away = f"file system pool: the replica at {c.address} is not reported by any worker"
     harness.wait_until("the doctor names the replica", lambda: away in site.findings())
     c.boot()
     c.make_private()
     guide.shell(c, "rm -r /srv/* /etc/systemd/system/enabled /etc/systemd/system/gluster* /var/lib/glusterd/vols/* /var/lib/glusterd/peers/* "
-                   "/var/lib/glusterd/glusterd.info; sed -i /file-system-pool/d /etc/cais/worker.conf")
+                   "/var/lib/glusterd/glusterd.info /etc/glusterfs/cais-pool.nft; sed -i /file-system-pool/d /etc/cais/worker.conf")
+    guide.shell(c, "cais setup worker")
     site.follow("Replacing a machine")
     guide.shell(c, "cais setup stop worker")
     c.start_units()
@@ -107,6 +112,9 @@ def test_the_pool_is_guarded(site):
     container = next(machine.file("/run/cais").glob("*/*/namespaces/*"))
     assert not any(connects(where, each.address) for where in ("/proc/thread-self/ns/net", container) for each in (a, b, c))
 
+    for address in ("127.0.0.1", a.address, b.address):
+        assert "Connection refused" in guide.shell(a, f"setpriv --reuid=nobody bash -c ': </dev/tcp/{address}/{GLUSTERD_PORT}'", check=False).stderr
+
     marker = "words-for-the-pool-only"
     with b.capture() as frames:
         guide.shell(a, f"echo {marker} >/mnt/pool/marker")
@@ -125,6 +133,85 @@ def test_the_pool_is_guarded(site):
     site.wait_until_whole()
 
 
+def test_the_pool_never_travels_outside_the_overlay(site):
+    """A machine has no overlay until its worker runs. The setting for tasks does not apply to the pool."""
+    a, b, c = site.machines.values()
+    site.cais("settings set task-encryption=off")
+    c.cut_power()
+    with b.capture() as frames:
+        c.boot()
+        c.make_private()
+        guide.shell(c, "systemctl default")
+        assert guide.shell(c, f"timeout 3 bash -c ': </dev/tcp/{b.address}/{GLUSTERD_PORT}'", check=False).returncode == 124
+        c.start_units()
+        site.wait_until_whole()
+    ports = [struct.unpack_from("!HH", frame, 34) for frame in frames if frame[12:14] == b"\x08\x00" and frame[23] == socket.IPPROTO_TCP]
+    assert ports and not [pair for pair in ports if set(pair) & set(POOL_PORTS)]
+
+    guide.shell(a, "nft delete table inet gluster_pool")
+    harness.wait_until("the filter is back", lambda: "gluster_pool" in guide.shell(a, "nft list tables").stdout)
+
+
+def test_maintenance_waits_for_healing(site):
+    a, b, c = site.machines.values()
+
+    def refusal(command):
+        done = site.try_cais(command)
+        assert done.returncode == 1, done
+        return done.stderr
+
+    def scrape(machine):
+        return guide.shell(machine, f"curl -fsS http://{machine.address}:{machines.API_PORT}/metrics").stdout
+
+    def metric(name):
+        return sum(float(value) for machine in site.live()
+                   for value in re.findall(rf"^cais_pool_{name} (\S+)", scrape(machine), re.M))
+
+    def stop_replica(machine):
+        guide.shell(machine, "kill $(cat /run/gluster/vols/cais/*.pid)")
+        harness.wait_until("it is missed", lambda: f"file system pool: the replica at {machine.address} is down" in site.findings())
+
+    def start_replica():
+        guide.shell(a, "gluster volume start cais force")
+        site_cluster.wait_for("only healing is left", lambda: [each for each in site.findings() if "lacks changes" not in each], [])
+
+    guide.shell(b, "echo 'reboot-command = true' >>/etc/cais/worker.conf")
+    b.unit("worker").stop()
+    b.unit("worker").start()
+    site.wait_until_whole()
+    guide.shell(a, "gluster volume heal cais disable && echo 0 >/mnt/pool/file")
+    stop_replica(c)
+    guide.shell(a, "echo 1 >>/mnt/pool/file")
+    assert f"the replica at {c.address} is down" in refusal("workers drain b")
+    start_replica()
+    harness.wait_until("the backlog is exposed", lambda: metric("backlog_files") > 0 and metric("replicas_unavailable") == 0)
+    assert "timed out: the pool is not healed: a replica lacks changes" in refusal("machines reboot b --timeout 2s")
+    drain = a.daemon("drain", "cais", "workers", "drain", "b")
+    harness.wait_until("the drain waits", lambda: "waiting for the pool: a replica lacks changes" in drain.log())
+    assert "DRAINING" not in site.try_cais("workers").stdout
+    guide.shell(a, "gluster volume heal cais enable")
+    harness.wait_until("the drain starts", lambda: "b drains" in drain.log(), bound=RECOVERY_S)
+    site.wait_until_whole()
+
+    # b and c each miss a write that only a and the other have.
+    guide.shell(a, "gluster volume heal cais disable")
+    for machine, offset in ((c, 0), (b, 2)):
+        stop_replica(machine)
+        guide.shell(a, f"echo x | dd of=/mnt/pool/file bs=1 seek={offset} conv=notrunc,fsync")
+        start_replica()
+    assert not any("split-brain" in each for each in site.findings())
+    a.cut_power()
+    harness.wait_until("the doctor reports it", lambda: any("split-brain" in each for each in site.findings()))
+    harness.wait_until("it is exposed", lambda: metric("split_brain") == 1)
+    assert "split-brain" in refusal("machines replace a --gone --abandon-volumes")
+    a.power_on()
+    harness.wait_until("GlusterFS heals again", lambda: guide.shell(a, "gluster volume heal cais enable", check=False).returncode == 0)
+    site.wait_until_whole()
+    assert guide.shell(b, "cat /srv/cais-pool/brick/file").stdout == "x\nx\n"
+    c.cut_power()
+    harness.wait_until("a machine that the pool can spare is replaced", lambda: site.try_cais("machines replace c --gone --abandon-volumes").returncode == 0)
+
+
 def test_a_worker_does_not_use_the_bare_directory(site):
     machine = site.running("redis")
     machine.cut_power()
@@ -134,7 +221,7 @@ def test_a_worker_does_not_use_the_bare_directory(site):
     machine.start_units()  # GlusterFS does not start.
     site.wait_for_nodes()
     for each in others:
-        site.cais(f"workers drain {each}")
+        site.cais(f"workers drain {each} --ignore-pool")
 
     def refusals():
         ecs = site.client()

@@ -19,6 +19,9 @@ tests:
       - {series: 'cais_service_tasks_running{job="cais", instance="m1", cluster="c", service="idle"}', values: 0x90}
       - {series: 'cais_workers_lost{job="cais", instance="m1", cluster="c", zone="a"}', values: 0x90}
       - {series: 'cais_workers_disk_short{job="cais", instance="m1"}', values: 0x90}
+      - {series: 'cais_pool_backlog_files{job="cais", instance="m1"}', values: 0x80 7x9}
+      - {series: 'cais_pool_replicas_unavailable{job="cais", instance="m1"}', values: 0x90}
+      - {series: 'cais_pool_split_brain{job="cais", instance="m1"}', values: 0x90}
       - {series: 'cais_settings_differing{job="cais", instance="m1"}', values: 0x90}
       - {series: 'cais_disk_full{job="cais", instance="m1"}', values: 0x90}
       - {series: 'cais_disk_free_bytes{job="cais", instance="m1"}', values: 11x90}
@@ -142,6 +145,9 @@ tests:
       - {series: 'cais_worker_flapping{job="cais", instance="m1", cluster="c", worker="w2"}', values: 1x50 0x20}
       - {series: 'cais_workers_disk_short{job="cais", instance="m1"}', values: 1x70}
       - {series: 'cais_workers_images_missing{job="cais", instance="m1"}', values: 1x70}
+      - {series: 'cais_pool_backlog_files{job="cais", instance="m1"}', values: 2x70}
+      - {series: 'cais_pool_replicas_unavailable{job="cais", instance="m1"}', values: 0x70}
+      - {series: 'cais_pool_split_brain{job="cais", instance="m1"}', values: 1x70}
       - {series: 'cais_raft_term{job="cais", instance="m1"}', values: 1+1x70}
       - {series: 'cais_settings_differing{job="cais", instance="m1"}', values: 1x70}
       - {series: 'cais_disk_full{job="cais", instance="m1"}', values: 1x70}
@@ -164,6 +170,8 @@ tests:
           - {labels: '{alertname="CaisWorkerIsFlapping"}', value: 1}
           - {labels: '{alertname="CaisWorkerDiskIsShort"}', value: 1}
           - {labels: '{alertname="CaisFailoverNeedsRegistry"}', value: 1}
+          - {labels: '{alertname="CaisPoolHasSplitBrain"}', value: 1}
+          - {labels: '{alertname="CaisPoolIsNotHealed"}', value: 1}
           - {labels: '{alertname="CaisLeaderChangesOften"}', value: 1}
           - {labels: '{alertname="CaisSettingsDiffer"}', value: 1}
           - {labels: '{alertname="CaisDiskIsFull"}', value: 1}

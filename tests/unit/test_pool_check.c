@@ -101,28 +101,3 @@ TEST(a_volume_needs_three_machines_for_each_file, .rows = ROWS(layouts))
     ck_assert(gluster_judge_layout("v", layouts[_i].text, inspection) == layouts[_i].is_understood);
     assert_finding(inspection, layouts[_i].finding);
 }
-
-#define BRICK(host, status, pending, split)                                                        \
-    "Brick " host ":/x\nStatus: " status "\nTotal Number of entries: 9\n"                          \
-    "Number of entries in heal pending: " pending "\nNumber of entries in split-brain: " split     \
-    "\nNumber of entries possibly healing: 0\n\n"
-#define GOOD BRICK("a", "Connected", "0", "0")
-
-static const struct output summaries[] = {
-    {GOOD GOOD GOOD, true, NULL},
-    {GOOD BRICK("b", "Connected", "2", "0") GOOD, true, "risk file system pool: a replica of"},
-    {GOOD GOOD BRICK("c", "Connected", "0", "1"), true, "problem file system pool: the replicas"},
-    {BRICK("b", "Connected", "2", "0") BRICK("c", "Transport endpoint is not connected", "-", "-"),
-     true, "risk file system pool: the replica c:/x of the GlusterFS volume v does not respond"},
-    {"Brick a:/x\n", false, NULL},
-    {"", false, NULL},
-};
-
-TEST(a_replica_that_is_away_or_behind_is_reported, .rows = ROWS(summaries))
-{
-    scope(inspection_free) Operator__Inspection *inspection = inspection_new("worker a");
-    const struct output *summary = &summaries[_i];
-
-    ck_assert(gluster_judge_replicas("v", summary->text, inspection) == summary->is_understood);
-    assert_finding(inspection, summary->finding);
-}

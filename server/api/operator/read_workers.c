@@ -12,8 +12,10 @@
 #include "server/api/kit/peek.h"
 #include "server/api/operator/api.h"
 #include "server/api/render.h"
+#include "server/model/efs/efs_volume.h"
 #include "server/model/network/cidr.h"
 #include "server/model/network/subnet_set.h"
+#include "server/model/task/attributes.h"
 
 enum { REMOVED_LISTED_MS = 60 * 60 * 1000 }; /* The record stays, so that its key is refused. */
 
@@ -49,6 +51,8 @@ static Operator__Worker *describe(const State__Worker *worker, const State__Work
     out->status = mem_string(render_worker_status(worker->status));
     out->release = mem_string(worker->version);
     SET(out, connected, usage->connected);
+    if (attribute_find(worker, EFS_ATTRIBUTE EFS_POOL))
+        SET(out, has_file_system_pool, true);
     SET(out, running_tasks, as_count(usage->running_tasks));
     SET(out, pending_tasks, as_count(usage->pending_tasks));
     if (*worker->impairment)

@@ -203,11 +203,13 @@ static bool add_deadline(const char *program, const char *flag, const char *text
 
 static int drain_main(int argc, char **argv)
 {
-    bool moves_volumes = false;
-    const struct flag flag = {"move-volumes", NULL,
-                              "Move the volumes that pin tasks to it, one after the other",
-                              FLAG_AT(&moves_volumes), .letter = 'm'};
-    struct operate operate = {.own = &flag, .own_count = 1};
+    bool moves_volumes = false, ignores_pool = false;
+    const struct flag flags[] = {
+        {"move-volumes", NULL, "Move the volumes that pin tasks to it, one after the other",
+         FLAG_AT(&moves_volumes), .letter = 'm'},
+        pool_guard_flag(&ignores_pool),
+    };
+    struct operate operate = {.own = flags, .own_count = sizeof flags / sizeof *flags};
     json_t *request;
 
     operate_parse(
@@ -222,6 +224,11 @@ static int drain_main(int argc, char **argv)
         json_decref(request);
         operate_fini(&operate);
         return EXIT_USAGE;
+    }
+    if (!ignores_pool && !pool_guard_await_for(argv[0], &operate, operate.names[0])) {
+        json_decref(request);
+        operate_fini(&operate);
+        return EXIT_FAILED;
     }
     return drain(argv[0], &operate, request, moves_volumes, "drains");
 }

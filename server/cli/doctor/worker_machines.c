@@ -7,12 +7,14 @@
 #include "server/cli/doctor/diagnosis.h"
 #include "server/cli/query_client.h"
 #include "server/cli/reply.h"
+#include "server/model/efs/pool_health.h"
 #include "server/system/clock.h"
 
 enum { SESSIONS_AT_ONCE = 16, TIMEOUT_MS = 60000 };
 
 struct visit {
     const json_t *worker;
+    struct pool_reports *pool; /* Shared by all visits. */
     struct query_client client;
     uint64_t sent_ms;
     bool is_open;
@@ -32,7 +34,7 @@ static void end_visit(struct diagnosis *diagnosis, struct visit *visit, const ch
 }
 
 static void start_visit(struct diagnosis *diagnosis, struct contact *contact, const json_t *worker,
-                        struct visit *visit)
+                        struct pool_reports *pool, struct visit *visit)
 {
     Ask__Question question = ASK__QUESTION__INIT;
     Ask__Check check = ASK__CHECK__INIT;
@@ -41,7 +43,8 @@ static void start_visit(struct diagnosis *diagnosis, struct contact *contact, co
     question.what_case = ASK__QUESTION__WHAT_CHECK;
     question.check = &check;
     question.worker = (char *)reply_text(worker, "id");
-    *visit = (struct visit){.worker = worker, .sent_ms = clock_steady_ms(), .is_open = true};
+    *visit = (struct visit){
+        .worker = worker, .pool = pool, .sent_ms = clock_steady_ms(), .is_open = true};
     if (!query_client_open(NULL, contact, &question, &visit->client))
         end_visit(diagnosis, visit, contact_problem(contact));
 }
@@ -70,6 +73,8 @@ static void read_frames(struct diagnosis *diagnosis, struct visit *visit)
     while (visit->is_open && (r = query_client_read(&visit->client, &frame)) == 0) {
         if (frame->body_case == ASK__FRAME__BODY_INSPECTION)
             accept_inspection(diagnosis, visit, frame->inspection);
+        else if (frame->body_case == ASK__FRAME__BODY_MACHINE)
+            pool_reports_add(visit->pool, frame->machine->pool_replica);
         else if (frame->body_case == ASK__FRAME__BODY_END)
             end_visit(diagnosis, visit,
                       *frame->end->problem ? frame->end->problem : "it sent no result");
@@ -99,11 +104,30 @@ static void finish_visits(struct diagnosis *diagnosis, struct visit *visits, siz
     }
 }
 
+static void diagnose_pool(struct diagnosis *diagnosis, const struct pool_reports *reports)
+{
+    static const struct finding_kind kinds[] = {
+        [POOL_HEALING] = {SEVERITY_RISK, POOL_CHECK,
+                          "Stop no machine until GlusterFS has copied them (" POOL_GUIDE ")."},
+        [POOL_DEGRADED] = {SEVERITY_RISK, POOL_CHECK,
+                           "Start or replace it before another machine stops (" POOL_GUIDE ")."},
+        [POOL_UNKNOWN] = {SEVERITY_RISK, POOL_CHECK,
+                          "Repair or replace it before another machine stops (" POOL_GUIDE ")."},
+        [POOL_SPLIT_BRAIN] = {SEVERITY_PROBLEM, POOL_CHECK,
+                              "Start all replicas, or choose the one to keep (" POOL_GUIDE ")."},
+    };
+    scope(pool_health_fini) struct pool_health health = pool_judge(reports, false);
+
+    if (health.state != POOL_HEALED)
+        diagnosis_add(diagnosis, &kinds[health.state], POOL_SUBJECT, NULL, "%s", health.text);
+}
+
 void diagnose_worker_machines(struct diagnosis *diagnosis, struct contact *contact,
                               const json_t *response)
 {
     static const struct finding_kind too_many = {SEVERITY_UNCHECKED, "worker",
                                                  "Use `cais workers check NAME` for the others."};
+    scope(pool_reports_fini) struct pool_reports pool = {0};
     struct visit visits[SESSIONS_AT_ONCE];
     size_t i, count = 0, total = 0;
     const json_t *worker;
@@ -114,13 +138,14 @@ void diagnose_worker_machines(struct diagnosis *diagnosis, struct contact *conta
             text_equals(reply_text(worker, "status"), "INACTIVE") ||
             ++total > INSPECTED_WORKERS_MAX)
             continue;
-        start_visit(diagnosis, contact, worker, &visits[count++]);
+        start_visit(diagnosis, contact, worker, &pool, &visits[count++]);
         if (count == SESSIONS_AT_ONCE) {
             finish_visits(diagnosis, visits, count);
             count = 0;
         }
     }
     finish_visits(diagnosis, visits, count);
+    diagnose_pool(diagnosis, &pool);
     if (total > INSPECTED_WORKERS_MAX)
         diagnosis_add(diagnosis, &too_many, "cluster", NULL,
                       "only the machines of the oldest %d of %zu workers were checked",

@@ -8,6 +8,7 @@
 
 #include "proto/ask.pb-c.h"
 #include "server/cli/operate.h"
+#include "server/model/efs/pool_health.h"
 
 int machines_reboot_main(int argc, char **argv);
 int machines_replace_main(int argc, char **argv);
@@ -42,6 +43,23 @@ bool listed_manager_responds(const json_t *manager);
 bool listed_worker_is_member(const json_t *worker);
 bool listed_node_is_named(const json_t *node, const char *name_or_id);
 
+/* ---- pool_guard.c. `lost` is NULL, or the workers of a machine that is gone for good. */
+
+struct flag pool_guard_flag(bool *out);
+bool listed_worker_has_pool(const json_t *worker);
+
+/* The caller frees the result. */
+struct pool_health pool_guard_check(const struct operate *operate, const json_t *lost);
+
+/* Return whether the pool has healed files since *backlog was stored, and store it. */
+bool pool_guard_progresses(const struct pool_health *health, uint64_t *backlog);
+
+/* Wait while the pool heals. If it cannot, print an error and return false. */
+bool pool_guard_await(const char *program, const struct operate *operate, const json_t *lost);
+
+/* The same, if the worker with this name or id is connected and has a pool. */
+bool pool_guard_await_for(const char *program, const struct operate *operate, const char *name);
+
 /* ---- readiness.c */
 
 enum { READINESS_IGNORED_MAX = 100 };
@@ -54,6 +72,9 @@ struct readiness {
     /* The counts when the cluster was last ready. They must not fall. */
     size_t voter_count, address_node_count;
     json_int_t leader_index; /* The end of the log at the previous check. */
+    bool ignores_pool;
+    bool has_pool_progressed; /* Since the previous check, which found `pool_backlog`. */
+    uint64_t pool_backlog;
 };
 
 /* Return NULL if the cluster is ready to lose a machine, or else the first reason why it is not,

@@ -129,14 +129,25 @@ static char *check_addresses(const struct readiness *readiness, size_t *out_node
     return problem;
 }
 
+static char *check_pool(struct readiness *readiness)
+{
+    scope(pool_health_fini) struct pool_health health = pool_guard_check(readiness->operate, NULL);
+
+    readiness->has_pool_progressed = pool_guard_progresses(&health, &readiness->pool_backlog);
+    return health.text ? mem_format("the pool is not healed: %s", health.text) : NULL;
+}
+
 char *readiness_check(struct readiness *readiness)
 {
     json_auto_t *described = operate_try(readiness->operate, "DescribeReadiness", json_object());
     size_t voter_count = 0, address_node_count = 0;
     char *problem = described ? check_managers(readiness, &voter_count) : call_problem(readiness);
 
+    readiness->has_pool_progressed = false;
     if (!problem)
         problem = check_workers(readiness, json_object_get(described, "shuttingDown"));
+    if (!problem && !readiness->ignores_pool)
+        problem = check_pool(readiness);
     if (!problem)
         problem = check_services(readiness, json_object_get(described, "services"));
     if (!problem)

@@ -280,14 +280,17 @@ static char *check_back(const struct rollout *rollout, const struct machine *mac
 /* Wait until the machine, which may be NULL, is back, and the cluster is ready. */
 static char *wait_until_ready(struct rollout *rollout, const struct machine *machine)
 {
-    const uint64_t deadline_ms = clock_steady_ms() + rollout->timeout_ms;
+    uint64_t deadline_ms = clock_steady_ms() + rollout->timeout_ms;
     scope(text_free) char *printed = NULL;
 
     for (unsigned ready_ms = 0; ready_ms <= SETTLE_MS; uv_sleep(POLL_MS)) {
         scope(text_free) char *reason = machine ? check_back(rollout, machine) : NULL;
 
-        if (!reason)
+        if (!reason) {
             reason = readiness_check(&rollout->readiness);
+            if (rollout->readiness.has_pool_progressed)
+                deadline_ms = clock_steady_ms() + rollout->timeout_ms;
+        }
         ready_ms = reason ? 0 : ready_ms + POLL_MS;
         if (reason && clock_steady_ms() >= deadline_ms)
             return mem_format("timed out: %s", reason);
@@ -399,6 +402,7 @@ static void parse(int argc, char **argv, struct rollout *out)
          "Do not wait for this service, manager, worker or floating address; may be repeated",
          FLAG_LIST(out->readiness.ignored, &out->readiness.ignored_count, READINESS_IGNORED_MAX),
          .letter = 'i'},
+        pool_guard_flag(&out->readiness.ignores_pool),
         {"timeout", "TIME", "How long to wait for each machine [20m]", FLAG_AT(&timeout),
          .letter = 't'},
         {"force", NULL, "Proceed even if the managers lose their majority meanwhile",
@@ -410,7 +414,8 @@ static void parse(int argc, char **argv, struct rollout *out)
         .usage = "[NAME...]",
         .doc = "Reboot the machines of these workers or managers, or of all, one at a time. Before "
                "and after each, wait until all managers, workers, services and floating addresses "
-               "are healthy. The machine on which this command runs goes last.",
+               "are healthy, and a replicated pool is healed. The machine on which this command "
+               "runs goes last.",
         .positional = out->names,
         .max = NAMES_MAX,
     };

@@ -23,7 +23,7 @@ struct replacement {
     const char *program;
     struct operate operate;
     const char *manager_name; /* NULL: the same as the worker's. */
-    bool is_gone, abandons_volumes;
+    bool is_gone, abandons_volumes, ignores_pool;
 
     const char *leader_address;
     const json_t *manager; /* NULL if there is no dead one. */
@@ -210,6 +210,16 @@ static void note_missing_managers(const struct replacement *replacement, const j
                  count, ENOUGH_MANAGERS, buffer_text(&flags));
 }
 
+/* The dead machine may have the only good copy of a file, as long as the others differ. */
+static bool await_pool(const struct replacement *replacement)
+{
+    for (size_t i = 0; i < json_array_size(replacement->workers) && !replacement->ignores_pool; i++)
+        if (listed_worker_has_pool(json_array_get(replacement->workers, i)))
+            return pool_guard_await(replacement->program, &replacement->operate,
+                                    replacement->workers);
+    return true;
+}
+
 /* Tokens are created first, so that a caller who may not create them removes nothing. The
  * manager goes last, so that it stays if a worker is refused for its volumes. */
 static bool replace(struct replacement *replacement, const json_t *managers)
@@ -221,7 +231,7 @@ static bool replace(struct replacement *replacement, const json_t *managers)
                            "there is no dead worker or manager %s: a machine must be switched off "
                            "before it is replaced",
                            replacement->operate.names[0]);
-    if (!add_commands(replacement))
+    if (!await_pool(replacement) || !add_commands(replacement))
         return false;
     for (size_t i = 0; i < json_array_size(replacement->workers); i++)
         if (!remove_node(replacement, json_array_get(replacement->workers, i)))
@@ -243,6 +253,7 @@ int machines_replace_main(int argc, char **argv)
          FLAG_AT(&replacement.is_gone)},
         {"abandon-volumes", NULL, "Proceed even if it has a volume without a standby copy",
          FLAG_AT(&replacement.abandons_volumes)},
+        pool_guard_flag(&replacement.ignores_pool),
     };
     json_auto_t *managers = NULL;
     bool is_done;

@@ -226,6 +226,8 @@ static void walk_worker(struct usages_walk *walk, const struct worker_reports *w
     walk->workers++;
     walk->disk_short += usage && usage->disk_short;
     walk->images_missing += usage && usage->images_missing > 0;
+    if (usage && walk->pool)
+        pool_reports_add(walk->pool, usage->pool_replica);
     for (size_t i = 0; usage && i < usage->n_tasks; i++)
         if (usage->tasks[i]->id.len == USAGES_ID_BYTES && usage->tasks[i]->group < usage->n_groups)
             walk_task(walk, worker_reports->worker, usage, usage->tasks[i],

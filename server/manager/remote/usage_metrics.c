@@ -125,13 +125,30 @@ static void add_workers(const struct usages_walk *walk, struct buffer *out)
         walk->workers, walk->disk_short, walk->images_missing);
 }
 
+static void add_pool(const struct pool_reports *reports, struct buffer *out)
+{
+    scope(pool_health_fini) struct pool_health health = pool_judge(reports, false);
+
+    exposition_gauge(out, "cais_pool_backlog_files",
+                     "Files of the replicated pool with changes that a replica lacks.",
+                     health.backlog);
+    exposition_gauge(out, "cais_pool_replicas_unavailable",
+                     "Its replicas that are not known to serve all machines.", health.unavailable);
+    exposition_gauge(out, "cais_pool_split_brain",
+                     "1 if no running replica has all changes of some file.",
+                     health.state == POOL_SPLIT_BRAIN);
+}
+
 void usages_metrics(struct usages *usages, uint64_t now_ms, struct buffer *out)
 {
-    struct metrics metrics = {.walk = {.now_ms = now_ms, .each = add_to_group}};
+    scope(pool_reports_fini) struct pool_reports pool = {0};
+    struct metrics metrics = {.walk = {.now_ms = now_ms, .pool = &pool, .each = add_to_group}};
 
     usages_walk(usages, &metrics.walk);
     if (metrics.walk.workers > 0)
         add_workers(&metrics.walk, out);
+    if (pool.count > 0)
+        add_pool(&pool, out);
     for (size_t gauge = 0; metrics.groups.count > 0 && gauge < sizeof gauges / sizeof *gauges;
          gauge++)
         add_gauge(&metrics, gauge, out);

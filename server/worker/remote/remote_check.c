@@ -1,11 +1,13 @@
 /* Handles `check` requests by testing the host in the loop's thread pool. */
 #include <stdlib.h>
 
+#include "proto/codec/message.h"
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/encryption/encryption.h"
 #include "server/encryption/own_key.h"
 #include "server/machine_checks/inspect.h"
+#include "server/machine_checks/pool_replica.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/balancer.h"
 #include "server/worker/check.h"
@@ -20,6 +22,7 @@ struct check_job {
     char *dir, *oci;
     Operator__Inspection *inspection; /* NULL if the request has no valid plan. */
     struct pool_check *pool;          /* NULL: there is none to check. */
+    Ask__PoolReplica *replica;        /* NULL without `pool`. */
     bool is_for_doctor, containers, serves_balancers;
     bool is_encrypted, has_own_key, accepts_faults;
     struct buffer lines;
@@ -35,6 +38,7 @@ static void free_if_idle(struct check_job *check_job)
     buffer_fini(&check_job->lines);
     inspection_free(check_job->inspection);
     pool_check_free(check_job->pool);
+    message_free((ProtobufCMessage *)check_job->replica);
     free(check_job->dir);
     free(check_job->oci);
     free(check_job);
@@ -61,8 +65,10 @@ static void inspect(struct check_job *check_job)
     inspect_safety(check_job);
     inspect_machine(check_job->inspection, check_job->dir);
     check_job->works = check_machine(&config, &check_job->lines);
-    if (check_job->pool)
+    if (check_job->pool) {
         pool_check_run(check_job->pool, "/proc/self/mountinfo", check_job->inspection);
+        check_job->replica = pool_replica_measure("");
+    }
     check_job->inspection->ended_ms = (int64_t)clock_wall_ms();
 }
 
@@ -78,6 +84,17 @@ static void run_check(uv_work_t *work)
         &(struct check_config){.dir = check_job->dir, .oci = check_job->oci}, &check_job->lines);
     if (check_job->inspection)
         check_firewall(check_job->inspection, &check_job->lines);
+}
+
+static void send_replica(const struct check_job *check_job)
+{
+    Ask__Machine machine = ASK__MACHINE__INIT;
+    Ask__Frame frame = ASK__FRAME__INIT;
+
+    machine.pool_replica = check_job->replica;
+    frame.body_case = ASK__FRAME__BODY_MACHINE;
+    frame.machine = &machine;
+    remote_session_send(check_job->remote, &frame);
 }
 
 static void send_inspection(const struct check_job *check_job)
@@ -105,6 +122,8 @@ static void send_result(void *context)
     frame.body_case = ASK__FRAME__BODY_OUTPUT;
     frame.output = &output;
     remote_session_send(check_job->remote, &frame);
+    if (check_job->replica)
+        send_replica(check_job);
     if (check_job->is_for_doctor)
         send_inspection(check_job);
     remote_session_end(check_job->remote, "", check_job->works ? 0 : 1);

@@ -68,6 +68,12 @@ char *file_system_settings_resolve_pooled(const struct file_system_settings *set
 Supervise__FileSystem *file_system_settings_pool(const struct file_system_settings *settings,
                                                  bool is_encrypted);
 
+/* Return whether there is a pool that is not a lab's. `settings` may be NULL. */
+static inline bool file_system_settings_have_own_pool(const struct file_system_settings *settings)
+{
+    return settings && settings->pool.file_system && !settings->lab;
+}
+
 static inline bool file_system_is_export(const Supervise__FileSystem *file_system)
 {
     return *file_system->source != '/';

@@ -9,8 +9,6 @@
 #include "server/base/text.h"
 #include "server/system/program.h"
 
-#define GUIDE "docs/guides/replicated-pool.md"
-
 enum {
     REPLICAS_MIN = 3, /* With two, either one of them is needed for a quorum, or they diverge. */
     BRICKS_MAX = 1024,
@@ -27,8 +25,6 @@ static const char *after_label(const char *text, const char *label)
     }
     return NULL;
 }
-
-/* ---- the layout */
 
 /* Return the "HOST" of the line "Brick1: HOST:/PATH", for the index 0. It is empty without one. */
 static struct bytes brick_host(const char *info, uint64_t index)
@@ -88,7 +84,7 @@ static size_t count_replicas(const char *info)
 bool gluster_judge_layout(const char *volume, const char *info, Operator__Inspection *inspection)
 {
     static const struct finding_kind kind = {
-        SEVERITY_RISK, POOL_CHECK, "Give it three replicas on three machines (" GUIDE ")."};
+        SEVERITY_RISK, POOL_CHECK, "Give it three replicas on three machines (" POOL_GUIDE ")."};
     size_t replicas = count_replicas(info);
 
     if (replicas > 0 && replicas < REPLICAS_MIN)
@@ -99,58 +95,13 @@ bool gluster_judge_layout(const char *volume, const char *info, Operator__Inspec
     return replicas > 0;
 }
 
-/* ---- the replicas */
+/* ---- the query */
 
-static bool has_entries(const char *section, const char *label)
+/* Returns NULL, or an error message that the caller frees. */
+static char *check_layout(const char *host, const char *volume, Operator__Inspection *inspection)
 {
-    const char *count = after_label(section, label);
-
-    return count && number_prefix(count) > 0;
-}
-
-/* The summary has a section for each brick, which starts with the line "Brick HOST:/PATH". */
-bool gluster_judge_replicas(const char *volume, const char *summary,
-                            Operator__Inspection *inspection)
-{
-    static const struct finding_kind away = {
-        SEVERITY_RISK, POOL_CHECK, "Start or replace it before another machine stops (" GUIDE ")."};
-    static const struct finding_kind behind = {
-        SEVERITY_RISK, POOL_CHECK, "Stop no machine until GlusterFS has copied them (" GUIDE ")."};
-    static const struct finding_kind split = {SEVERITY_PROBLEM, POOL_CHECK,
-                                              "Choose the replica to keep (" GUIDE ")."};
-    bool is_understood = false, is_whole = true, is_behind = false, is_split = false;
-
-    for (const char *at = after_label(summary, "Brick "); at; at = after_label(at, "Brick ")) {
-        const char *status = after_label(at, "Status: ");
-
-        if (!status)
-            return false;
-        is_understood = true;
-        is_behind |= has_entries(at, "Number of entries in heal pending: ");
-        is_split |= has_entries(at, "Number of entries in split-brain: ");
-        if (text_starts_with(status, "Connected\n"))
-            continue;
-        is_whole = false;
-        inspection_add(inspection, &away, POOL_SUBJECT,
-                       "the replica %.*s of the GlusterFS volume %s does not respond",
-                       (int)strcspn(at, "\n"), at, volume);
-    }
-    if (is_behind && is_whole)
-        inspection_add(inspection, &behind, POOL_SUBJECT,
-                       "a replica of the GlusterFS volume %s lacks changes", volume);
-    if (is_split)
-        inspection_add(inspection, &split, POOL_SUBJECT,
-                       "the replicas of the GlusterFS volume %s have conflicting files", volume);
-    return is_understood;
-}
-
-/* ---- queries */
-
-/* Run `gluster`, and judge its output. Returns NULL, or an error message that the caller frees. */
-static char *query_gluster(const char *const *argv, const char *volume,
-                           bool (*judge)(const char *, const char *, Operator__Inspection *),
-                           Operator__Inspection *inspection)
-{
+    scope(text_free) char *server = mem_format("--remote-host=%s", host);
+    const char *const argv[] = {"/usr/sbin/gluster", server, "volume", "info", volume, NULL};
     const char *const environment[] = {"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", NULL};
     const struct program program = {.argv = argv,
                                     .environment = environment,
@@ -161,25 +112,9 @@ static char *query_gluster(const char *const *argv, const char *volume,
 
     if (program_run(&program, &output, &problem) != 0)
         return problem ? problem : mem_string("gluster cannot be started");
-    return judge(volume, buffer_text(&output), inspection)
+    return gluster_judge_layout(volume, buffer_text(&output), inspection)
                ? NULL
                : mem_string("it is of a kind that Cais does not know");
-}
-
-static char *check_layout(const char *host, const char *volume, Operator__Inspection *inspection)
-{
-    scope(text_free) char *server = mem_format("--remote-host=%s", host);
-    const char *const argv[] = {"/usr/sbin/gluster", server, "volume", "info", volume, NULL};
-
-    return query_gluster(argv, volume, gluster_judge_layout, inspection);
-}
-
-static char *check_replicas(const char *volume, Operator__Inspection *inspection)
-{
-    const char *const argv[] = {"/usr/sbin/gluster", "volume", "heal", volume, "info",
-                                "summary",           NULL};
-
-    return query_gluster(argv, volume, gluster_judge_replicas, inspection);
 }
 
 void gluster_check(const char *source, bool is_redundant, Operator__Inspection *inspection)
@@ -191,14 +126,9 @@ void gluster_check(const char *source, bool is_redundant, Operator__Inspection *
     scope(text_free) char *host = mem_format("%.*s", colon ? (int)(colon - source) : 0, source);
     scope(text_free) char *volume = mem_format("%.*s", (int)strcspn(path, "/"), path);
     scope(text_free) char *problem = NULL;
-    size_t before = inspection->n_findings;
 
     problem = *volume ? check_layout(host, volume, inspection) : mem_string("it names no volume");
-    if (problem && is_redundant)
-        return;
-    if (!problem && inspection->n_findings == before && text_equals(host, "localhost"))
-        problem = check_replicas(volume, inspection);
-    if (problem)
+    if (problem && !is_redundant)
         inspection_add(inspection, &unchecked, NULL,
                        "its file system pool on GlusterFS (%s) was not checked: %s", source,
                        problem);

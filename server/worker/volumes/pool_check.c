@@ -4,10 +4,11 @@
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/worker/network/routes/overlay_report.h"
 #include "server/worker/volumes/gluster_check.h"
 #include "server/worker/volumes/mounts.h"
 
-#define REPLICATE "Use a replicated file system (docs/guides/replicated-pool.md)."
+#define REPLICATE "Use a replicated file system (" POOL_GUIDE ")."
 #define DECLARE   "add the option `redundant` to the workers' file-system-pool."
 
 struct pool_check {
@@ -18,11 +19,12 @@ struct pool_check {
 
 struct pool_check *pool_check_new(const struct file_system_settings *settings)
 {
-    const Supervise__FileSystem *pool = settings ? settings->pool.file_system : NULL;
+    const Supervise__FileSystem *pool;
     struct pool_check *check;
 
-    if (!pool || settings->lab)
+    if (!file_system_settings_have_own_pool(settings))
         return NULL;
+    pool = settings->pool.file_system;
     check = mem_new(struct pool_check);
     check->source = mem_string(pool->source);
     check->mount_point = file_system_is_export(pool) ? NULL : mem_string(pool->mount_point);
@@ -88,9 +90,15 @@ void pool_check_run(const struct pool_check *check, const char *mount_table,
         SEVERITY_PROBLEM, POOL_CHECK, "Mount it. Until then, no task that needs it starts there."};
     static const struct finding_kind unlisted = {SEVERITY_UNCHECKED, POOL_CHECK,
                                                  "Let the worker read that file."};
+    static const struct finding_kind unguarded = {
+        SEVERITY_PROBLEM, POOL_CHECK,
+        "Run /usr/share/cais/gluster-pool there again (docs/guides/upgrades.md)."};
     scope(mounts_free) struct mounts *mounts = mounts_read(mount_table);
     struct mount_info top, mount;
 
+    if (overlay_is_optional_for_pool())
+        inspection_add(inspection, &unguarded, NULL,
+                       "its replica of the pool accepts plain text, and apt may restart it");
     if (!check->mount_point)
         report_server(check, check->source, inspection);
     else if (!mounts_find(mounts, check->mount_point, &top) ||

@@ -1,5 +1,6 @@
 #include "server/worker/network/routes/overlay_report.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #include "proto/codec/message.h"
@@ -7,15 +8,29 @@
 #include "server/base/mem.h"
 #include "server/machine_checks/tunnels.h"
 #include "server/model/network/shared_listeners.h"
+#include "storage/files/file.h"
 
 enum {
     RANGES_MAX = 64, /* The managers limit the size of a report. */
     POOL_FIRST_PORT = 24007,
     POOL_LAST_PORT = 24019,
+    POOL_FILTER_BYTES = 4096,
 };
 
 /* deploy/gluster-pool creates this file on the pool's machines. */
 static const char pool_filter[] = "/etc/glusterfs/cais-pool.nft";
+
+bool overlay_is_needed_by_pool(void)
+{
+    char rules[POOL_FILTER_BYTES];
+
+    return file_read_text(pool_filter, rules, sizeof rules) > 0 && strstr(rules, "wgcais");
+}
+
+bool overlay_is_optional_for_pool(void)
+{
+    return access(pool_filter, F_OK) == 0 && !overlay_is_needed_by_pool();
+}
 
 struct port_ranges overlay_ports(const struct port_ranges *fixed)
 {

@@ -5,6 +5,12 @@
 
 #include "server/worker/network/routes/route_plan.h"
 
+/* Return whether this machine has a replicated pool whose filter admits only the overlay. */
+bool overlay_is_needed_by_pool(void);
+
+/* Return whether it has one with the filter of 0.4.0, which also admits plain text. */
+bool overlay_is_optional_for_pool(void);
+
 /* Return the ports at which other machines must use the overlay: the tasks' `fixed` ports, the
  * dynamic ones, and those of a replicated pool. The caller frees the result. */
 struct port_ranges overlay_ports(const struct port_ranges *fixed);

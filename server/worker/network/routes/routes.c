@@ -80,7 +80,8 @@ static void describe(struct routes *routes, const struct worker_net *net,
     out->segment_prefix = segment->prefix;
     set_bytes(&out->link_local, segment->link_local.bytes,
               segment->link_local.is_ipv6 ? sizeof segment->link_local.bytes : 0);
-    out->overlay = routes->overlay;
+    out->overlay =
+        port && overlay_is_needed_by_pool() ? NETWORK__OVERLAY__OVERLAY_ALWAYS : routes->overlay;
     set_bytes(&out->overlay_key, routes->public_key, port ? OVERLAY_KEY_BYTES : 0);
     out->overlay_port = port;
 }
