@@ -9,6 +9,7 @@
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/worker/volumes/store/snapshot_store.h"
 #include "storage/files/file.h"
 
 enum {
@@ -149,6 +150,7 @@ struct walk {
     const struct mounts *mounts;
     char *at; /* "" is /. */
     unsigned links;
+    struct locations *stored; /* Gets the links into the store that are followed. May be NULL. */
 };
 
 static bool may_access(const struct walk *walk, const char *path)
@@ -180,8 +182,10 @@ static void walk_to(struct walk *walk, const char *name, size_t len)
         walk->at = next;
         return;
     }
-    free(next);
     target[n] = '\0';
+    if (walk->stored && text_starts_with(target, SNAPSHOT_STORE_LINK))
+        locations_add(walk->stored, mem_format("%s/", next));
+    free(next);
     walk->links++;
     walk_along(walk, target);
 }
@@ -248,7 +252,7 @@ static void add_mounted(const struct mounts *mounts, const char *path, struct lo
 
 void mounts_locations(const struct mounts *mounts, const char *path, struct locations *out)
 {
-    struct walk walk = {.mounts = mounts, .at = mem_string("")};
+    struct walk walk = {.mounts = mounts, .at = mem_string(""), .stored = out};
 
     walk_along(&walk, path);
     if (can_hold_data(&walk)) {

@@ -35,7 +35,8 @@ bool mounts_are_within(const struct mounts *mounts, const char *path);
 
 /* Add the locations that an absolute path, which need not exist, gives access to: the path with
  * symlinks resolved ("/srv/db/"), its location on its file system ("8:1/db/"), and that of each
- * mount below it. Adds nothing for a socket, pipe or device. */
+ * mount below it. Adds nothing for a socket, pipe or device. A volume in the store also has the
+ * location of its link, where it was before it moved in or when it did not exist yet. */
 void mounts_locations(const struct mounts *mounts, const char *path, struct locations *out);
 
 SCOPED(struct mounts *, mounts_free);

@@ -33,8 +33,6 @@ static void add_volume(struct search *search, const Ecs__Volume *volume)
         scope(text_free) char *path = mem_format("%s/volumes/%s", search->dir, name);
 
         add(search, path);
-        /* Its files are elsewhere once a task has put it into the store. */
-        locations_add(search->out, mem_format("%s/", path));
     }
 }
 

@@ -24,8 +24,7 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-#define LIVE_PATH   STORE_PATH "/live"
-#define LINK_PREFIX "../store/live/"
+#define LIVE_PATH STORE_PATH "/live"
 
 enum { ID_CHARS = 16, MIN_FREE_MIB = 512 };
 
@@ -178,12 +177,12 @@ uint64_t snapshot_store_free_bytes(const char *dir)
 
 char *snapshot_store_resolve(const char *dir, const char *link_path)
 {
-    char target[sizeof LINK_PREFIX + ID_CHARS + 1] = "";
-    const char *id = target + strlen(LINK_PREFIX);
+    char target[sizeof SNAPSHOT_STORE_LINK + ID_CHARS + 1] = "";
+    const char *id = target + strlen(SNAPSHOT_STORE_LINK);
 
     if (readlink(link_path, target, sizeof target - 1) < 0 ||
-        !text_starts_with(target, LINK_PREFIX) || strspn(id, "0123456789abcdef") != ID_CHARS ||
-        id[ID_CHARS])
+        !text_starts_with(target, SNAPSHOT_STORE_LINK) ||
+        strspn(id, "0123456789abcdef") != ID_CHARS || id[ID_CHARS])
         return NULL;
     return mem_format(LIVE_PATH "/%s", dir, id);
 }
@@ -215,8 +214,8 @@ char *snapshot_store_add(const char *dir, const char *origin, const char *link_p
 
     if (problem || r < 0)
         return problem ? problem : failure(link_path, r);
-    target = mem_format(LINK_PREFIX "%0*" PRIx64, ID_CHARS, id);
-    path = mem_format(LIVE_PATH "/%s", dir, target + strlen(LINK_PREFIX));
+    target = mem_format(SNAPSHOT_STORE_LINK "%0*" PRIx64, ID_CHARS, id);
+    path = mem_format(LIVE_PATH "/%s", dir, target + strlen(SNAPSHOT_STORE_LINK));
     if (symlink(target, link_path) < 0)
         return failure(link_path, -errno);
     r = directory_sync_parent(link_path);

@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 #define SNAPSHOT_STORE_STATES "%s/store/states" /* Of the worker's directory. */
+#define SNAPSHOT_STORE_LINK   "../store/live/"  /* How the target of a volume's link starts. */
 
 /* Check that this worker can have a store. It is cheap, and creates nothing. */
 char *snapshot_store_obstacle(const char *dir);
