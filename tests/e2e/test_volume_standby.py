@@ -27,7 +27,7 @@ def writers(lab):
     yield lambda *words, **tags: made.append(Writer(lab, *words, **tags)) or made[-1]
     wait_all_back(lab)
     for writer in made:
-        with contextlib.suppress(writer.ecs.exceptions.ServiceNotActiveException):
+        with contextlib.suppress(writer.ecs.exceptions.ServiceNotFoundException):
             writer.ecs.delete_service(service=writer.name, force=True)
 
 

@@ -264,10 +264,14 @@ TEST(a_copy_without_reports_is_not_current)
 
 TEST(a_drain_moves_a_group_in_one_command_and_the_workers_swap_their_roles)
 {
+    Volume__Job first;
+
     add_pair();
     drain(W1);
     lead();
-    ck_assert_uint_eq(volume_named("a")->job->id, volume_named("b")->job->id);
+    first = *volume_named("a")->job;
+    ck_assert_uint_eq(job_command_index(volume_named("b")->job), job_command_index(&first));
+    ck_assert_uint_ne(volume_named("b")->job->id, first.id);
     complete_step_of("a");
     complete_step_of("b");
     ck_assert(volume_is_locked(volume_named("a")));

@@ -81,7 +81,7 @@ static int create_in_pool(struct apply *a, Volume__Volume *volume)
     return err_up(volume_put(a, volume));
 }
 
-static int add_job(struct apply *a, const struct job_draft *draft)
+static int add_job(struct apply *a, const struct job_draft *draft, uint64_t position)
 {
     scope(volume_record_free) Volume__Volume *volume = NULL;
     int r = volume_get_or_add(a, draft->volume->cluster_seq, draft->volume->name, &volume);
@@ -90,7 +90,7 @@ static int add_job(struct apply *a, const struct job_draft *draft)
         return err_up(r);
     if (draft->creates)
         return err_up(create_in_pool(a, volume));
-    draft->job->id = a->index;
+    draft->job->id = position << JOB_INDEX_BITS | a->index;
     draft->job->started_ms = draft->job->step_ms = a->now_ms;
     volume->job = (Volume__Job *)message_copy(&draft->job->base);
     if (volume->job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
@@ -112,9 +112,9 @@ static int start_job(struct apply *a, struct job_draft *draft)
         a->result->problem = steal(draft->problem);
         return APPLY_REFUSED;
     }
-    r = add_job(a, draft);
+    r = add_job(a, draft, 0);
     for (size_t i = 0; i < draft->companion_count && r == 0; i++)
-        r = add_job(a, &draft->companions[i]);
+        r = add_job(a, &draft->companions[i], i + 1);
     return err_up(r < 0 || draft->creates ? r : answer_with_job(a, draft->job, draft));
 }
 

@@ -63,7 +63,7 @@ int volume_job_render(struct txn *txn, const Volume__Job *job, Operator__VolumeJ
         message_set_text(&shown->source, mem_string(VOLUME_POOL_WORKER));
     if (job->to_pool)
         message_set_text(&shown->target, mem_string(VOLUME_POOL_WORKER));
-    SET(shown, id, (int64_t)job->id);
+    SET(shown, id, (int64_t)job_command_index(job));
     shown->kind = mem_string(job_kind_name(job->kind));
     shown->step = mem_string(job_step_name(job->step));
     SET_TIME(shown, started_at, job->started_ms);

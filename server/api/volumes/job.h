@@ -12,6 +12,15 @@ static inline void job_record_free(Volume__Job *record)
 }
 SCOPED(Volume__Job *, job_record_free);
 
+/* Workers tell jobs apart by their ids, and one command may start several. So an id has that
+ * command's log index, and above it the job's position in the command. */
+enum { JOB_INDEX_BITS = 48 };
+
+static inline uint64_t job_command_index(const Volume__Job *job)
+{
+    return job->id & ((UINT64_C(1) << JOB_INDEX_BITS) - 1);
+}
+
 /* Return "move", "backup" or "restore". */
 const char *job_kind_name(Volume__JobKind kind);
 /* Return "listen", "copy", "stop", "finish" or "install". */

@@ -5,6 +5,7 @@
 #include "server/api/kit/tables_write.h"
 #include "server/api/render.h"
 #include "server/api/state/apply_internal.h"
+#include "server/api/volumes/job.h"
 #include "server/api/volumes/standby/history.h"
 #include "server/api/volumes/tables_write.h"
 
@@ -155,7 +156,7 @@ int standby_forget_worker(struct apply *a, uint64_t worker_seq)
 
 /* ---- jobs */
 
-/* The jobs of a group have the same id, so its volumes are a group again after each has switched.
+/* One command starts the jobs of a group, so its volumes are a group again after each has switched.
  * After a move to the standby copy the workers swap their roles: the old one has the state that was
  * installed, and nothing has been written since. */
 void standby_follow_switch(struct apply *a, Volume__Volume *volume)
@@ -165,8 +166,8 @@ void standby_follow_switch(struct apply *a, Volume__Volume *volume)
     if (!volume->standby || (volume->standby->source_seq == job->target_seq && !job->to_pool))
         return;
     if (job->from_state && job->kind == VOLUME__JOB_KIND__JOB_MOVE)
-        standby_assign(a, volume, job->target_seq, job->source_seq, job->id)->current_ms =
-            a->now_ms;
+        standby_assign(a, volume, job->target_seq, job->source_seq, job_command_index(job))
+            ->current_ms = a->now_ms;
     else
         standby_clear(volume);
 }
