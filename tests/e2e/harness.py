@@ -152,8 +152,10 @@ def client(endpoint, service="ecs", attempts=None, timeout=HANG_S):
 
 
 def paths_below(directory):
-    """Everything in a directory that is in use. Path.rglob() fails if a folder goes while it looks."""
-    return [pathlib.Path(folder, name) for folder, folders, files in os.walk(directory) for name in folders + files]
+    """Everything in a directory that is in use. Path.rglob() fails if a folder goes while it looks. A store's image and its
+    ballast are omitted, since they are as large as the disk."""
+    paths = [pathlib.Path(folder, name) for folder, folders, files in os.walk(directory) for name in folders + files]
+    return [path for path in paths if not path.match("volumes/.store.img") and not path.match("store/ballast")]
 
 
 def read_below(directory, is_wanted=lambda path: True):

@@ -27,7 +27,7 @@ def remove(cluster, *words):
 
 
 def files_with(text, *folders):
-    return [path for folder in folders for path in folder.rglob("*") if path.is_file() and text.encode() in path.read_bytes()]
+    return [path for folder in folders for path in harness.paths_below(folder) if path.is_file() and text.encode() in path.read_bytes()]
 
 
 def processes_with(text):
