@@ -12,6 +12,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "storage/backup_internal.h"
+#include "storage/files/node_directory.h"
 
 /* Initial map size. It grows while the environment is filled, and a manager later maps its own
  * size. */
@@ -55,23 +56,14 @@ static bool entry_exists(int dir_fd, const char *name)
     return fstatat(dir_fd, name, &found, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* Sync the parent, so that the directory entry survives a power failure. */
-static int sync_parent(const struct restore *restore)
-{
-    int fd = openat(restore->dir_fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int r = fd < 0 || fsync(fd) < 0 ? -errno : 0;
-
-    if (fd >= 0)
-        close(fd);
-    return err_new(r);
-}
-
 static int open_directory(struct restore *restore)
 {
-    if (mkdir(restore->dir, 0700) == 0)
-        restore->created = true;
-    else if (errno != EEXIST)
-        return err_new(-errno);
+    int r;
+
+    restore->created = !entry_exists(AT_FDCWD, restore->dir);
+    r = node_directory_make(restore->dir, 0700);
+    if (r < 0)
+        return err_up(r);
     restore->dir_fd = open(restore->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (restore->dir_fd < 0)
         return err_new(-errno);
@@ -79,7 +71,7 @@ static int open_directory(struct restore *restore)
         return errno == EWOULDBLOCK ? BACKUP_BUSY : err_new(-errno);
     if (entry_exists(restore->dir_fd, "state") || entry_exists(restore->dir_fd, "data.mdb"))
         return BACKUP_EXISTS;
-    return restore->created ? err_up(sync_parent(restore)) : 0;
+    return 0;
 }
 
 /* ---- the state */

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,29 +52,4 @@ int setup_file_write(const char *path, const char *text)
         return err_up(r);
     }
     return err_up(directory_sync_parent(target));
-}
-
-/* Create one directory with exactly `mode`, regardless of the umask: containers in user namespaces
- * must be able to traverse it. */
-static int create_directory(const char *path, mode_t mode)
-{
-    scope(text_free) char *copy = mem_string(path);
-
-    if (mkdir(path, mode) < 0)
-        return errno == EEXIST ? 0 : err_new(-errno);
-    return chmod(path, mode) < 0 ? err_new(-errno) : err_up(directory_sync(dirname(copy)));
-}
-
-int setup_directory_create(const char *path, mode_t mode)
-{
-    int r = 0;
-
-    for (const char *at = path + 1; r == 0 && *at; at++) {
-        if (*at == '/' && at[strspn(at, "/")] != '\0') {
-            scope(text_free) char *parent = mem_format("%.*s", (int)(at - path), path);
-
-            r = create_directory(parent, 0755);
-        }
-    }
-    return r < 0 ? err_up(r) : err_up(create_directory(path, mode));
 }

@@ -13,6 +13,3 @@ int setup_file_read(const char *path, off_t offset, struct buffer *out);
 /* Replace the file's content atomically and durably. An existing file keeps its owner and mode, and
  * a symlink is preserved. A new file is accessible only to its owner. */
 int setup_file_write(const char *path, const char *text);
-
-/* Create a directory if it does not exist. Missing parents are created with mode 0755. */
-int setup_directory_create(const char *path, mode_t mode);

@@ -29,6 +29,7 @@
 #include "storage/env/disk_key.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
+#include "storage/files/node_directory.h"
 
 enum { REQUEST_TIMEOUT_MS = 10000 };
 
@@ -77,7 +78,7 @@ static char *write_files(const struct setup *setup)
     const struct setup_request *request = &setup->request;
     const struct setup_plan *plan = &setup->plan;
     scope(text_free) char *text = config_file_text(plan->file);
-    int r = setup_directory_create(plan->dir, request->role == TOKEN_MANAGER ? 0700 : 0755);
+    int r = node_directory_make(plan->dir, request->role == TOKEN_MANAGER ? 0700 : 0755);
     char *problem;
 
     if (r < 0)
@@ -435,7 +436,7 @@ static char *lock(int *out)
     if (geteuid() != 0)
         return mem_string(
             "this command must be run as root; `cais lab up` creates a cluster as any user");
-    r = setup_directory_create(SETTINGS_DIR, 0755);
+    r = node_directory_make(SETTINGS_DIR, 0755);
     if (r < 0)
         return mem_format(SETTINGS_DIR ": %s", strerror(-r));
     *out = open(SETTINGS_DIR, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

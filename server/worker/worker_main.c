@@ -27,6 +27,7 @@
 #include "server/worker/users/task_users.h"
 #include "server/worker/worker.h"
 #include "server/worker/worker_options.h"
+#include "storage/files/node_directory.h"
 
 enum { LOCK_TRIES = 40, LOCK_RETRY_MS = 25, NEIGHBOURS = 16384 };
 
@@ -82,9 +83,10 @@ static void watch_signal(struct run *run, uv_signal_t *handle, int number)
  * working directories. The caller frees the result. On failure, return NULL and set errno. */
 static char *make_dir(const char *dir)
 {
-    if (mkdir(dir, 0755) < 0 && errno != EEXIST)
-        return NULL;
-    return realpath(dir, NULL);
+    int r = node_directory_make(dir, 0755);
+
+    errno = -r;
+    return r < 0 ? NULL : realpath(dir, NULL);
 }
 
 static char *describe_error(const struct worker_options *options,

@@ -52,16 +52,25 @@ echo up
 exec env --ignore-signal=CHLD cat
 """
 
-# Image layers cannot be stored on an overlay, so /var/lib/cais is a plain directory.
-PRIVATE = """
+# /var/lib has private copies of the real machine's directories, and no /var/lib/cais. It is not itself an overlay, because image
+# layers cannot be stored on one.
+PRIVATE_LIB = """
+private_lib() {
+    mkdir -p "$1/var/lib/upper" "$1/var/lib/work" "$1/lib" /run/lib
+    mount -t overlay -o "lowerdir=/var/lib,upperdir=$1/var/lib/upper,workdir=$1/var/lib/work" overlay /run/lib
+    mount --bind "$1/lib" /var/lib
+    find /run/lib -mindepth 1 -maxdepth 1 -type d ! -name cais -printf '%p /var/lib/%f none bind,X-mount.mkdir\\n' >/run/lib.fstab
+    mount --all --fstab /run/lib.fstab
+}
+"""
+
+PRIVATE = PRIVATE_LIB + """
 hostname "$1"
-for folder in etc var/lib; do
-    mkdir -p "$2/$folder/upper" "$2/$folder/work"
-    mount -t overlay -o "lowerdir=/$folder,upperdir=$2/$folder/upper,workdir=$2/$folder/work" overlay "/$folder"
-done
-[ -d "$2/cais" ] || rm -rf /etc/cais
-mkdir -p "$2/cais" "$2/bin" /var/lib/cais
-mount --bind "$2/cais" /var/lib/cais
+mkdir -p "$2/etc/upper" "$2/etc/work"
+mount -t overlay -o "lowerdir=/etc,upperdir=$2/etc/upper,workdir=$2/etc/work" overlay /etc
+[ -d "$2/bin" ] || rm -rf /etc/cais
+private_lib "$2"
+mkdir -p "$2/bin"
 mount --bind "$2/bin" /usr/local/bin
 """
 
@@ -172,13 +181,16 @@ class Machine:
         said = self.holder.stdout.readline()
         assert said == "up\n", f"{self.name} does not boot: {said}"
         self.first_pid = child_of(self.holder.pid)
-        run("ip", "-batch", "-", input=f"""
-            link add to{self.number} type veth peer name eth0 address 02:00:00:00:00:{self.number:02x} netns {self.first_pid}
-            link set to{self.number} master segment{self.segment} up""")
+        self.add_cable()
         self.run("ip", "-batch", "-", input=f"""
             address add {self.address}/24 dev eth0
             link set eth0 up
             route add default via 192.168.{self.segment}.1""")
+
+    def add_cable(self):
+        run("ip", "-batch", "-", input=f"""
+            link add to{self.number} type veth peer name eth0 address 02:00:00:00:00:{self.number:02x} netns {self.first_pid}
+            link set to{self.number} master segment{self.segment} up""")
 
     def power_off(self):
         """Remove all its processes and namespaces, but keep its directories. Returns the daemons that were running."""
@@ -302,7 +314,7 @@ class Machines:
         self.undo.close()
 
     def remove_control_groups(self):
-        remove_control_groups(task.name for task in (*self.path.glob("*/tasks/*"), *self.path.glob("*.root/cais/*/tasks/*")))
+        remove_control_groups(task.name for task in (*self.path.glob("*/tasks/*"), *self.path.glob("*.root/lib/cais/*/tasks/*")))
 
     def machine(self, name, segment=1, number=None, kind=Machine):
         """Boot a new machine at 192.168.SEGMENT.NUMBER. Numbers count from 11 over all segments."""

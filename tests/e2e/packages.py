@@ -17,13 +17,13 @@ NAMES = ("chrony", "crun", "dbus", "firewalld", "haproxy", "iptables", "keepaliv
 CACHE = pathlib.Path(os.environ.get("E2E_PACKAGES", harness.ROOT / "build/packages")).absolute()
 
 # Installing starts no daemon, as on a machine whose init does not know them.
-PRIVATE = """
-for folder in etc usr var/cache var/lib var/log; do
+PRIVATE = machines.PRIVATE_LIB + """
+for folder in etc usr var/cache var/log; do
     mkdir -p "$1/$folder/upper" "$1/$folder/work"
     mount -t overlay -o "lowerdir=/$folder,upperdir=$1/$folder/upper,workdir=$1/$folder/work" overlay "/$folder"
 done
-mkdir -p /run/lock /var/lib/cais "$1/cais" /var/cache/apt/archives
-mount --bind "$1/cais" /var/lib/cais
+private_lib "$1"
+mkdir -p /run/lock /var/cache/apt/archives
 ln -sf "$2"/*.deb /var/cache/apt/archives
 printf 'APT::Install-Recommends "false";\\nAPT::Get::Download "false";\\n' >/etc/apt/apt.conf.d/offline
 printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d

@@ -365,7 +365,7 @@ def test_a_restored_manager_is_set_up_in_its_directory(tmp_path):
 def test_a_new_lab_runs_an_image(tmp_path):
     with installed(tmp_path, "a") as (_, a):
         try:
-            a.type("cais lab up --managers 1 --workers 1 --zones 1 --runtime runc --dir /var/lib/cais/lab", succeeds=True)
+            a.type("cais lab up --managers 1 --workers 1 --zones 1 --runtime runc --dir /var/lib/lab", succeeds=True)
             assert "http://" in a.follow("an image:\n\n  cais run nginx")
         finally:
-            a.run("cais lab down --purge --dir /var/lib/cais/lab")
+            a.run("cais lab down --purge --dir /var/lib/lab")

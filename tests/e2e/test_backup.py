@@ -118,7 +118,8 @@ def test_healthy_tasks_outlive_a_restore(cluster, tmp_path):
     cluster.back_up("m1", tmp_path / "now.backup")
     cluster.kill("m1")
     cluster.kill_worker("w8")
-    cais("restore", tmp_path / "now.backup", cluster.path / "m2")
+    advice = cais("restore", tmp_path / "now.backup", cluster.path / "m2")
+    assert "add a zone that the services use: `--zone a`." in advice
     lost_s = 3 * harness.SLOWDOWN
     cluster.bootstrap("m2", "a", "--worker-lost-ms", int(1000 * lost_s))
     cluster.leader()
@@ -185,6 +186,9 @@ def test_a_damaged_backup_is_reported_and_not_restored(cluster, tmp_path):
     file.write_bytes(whole)
     cais("restore", file, tmp_path / "none")
     assert json.loads(cais("storage", "check", "--json", tmp_path / "none"))["records"]["task_definition"] == 24
+    cais("recovery-key", tmp_path / "key", "--dir", cluster.path / "m1")
+    cais("restore", file, tmp_path / "lib/cais/manager", "--recovery-key", tmp_path / "key")
+    assert [(tmp_path / name).stat().st_mode & 0o777 for name in ("lib", "lib/cais", "lib/cais/manager")] == [0o755, 0o755, 0o700]
     assert "No such file" in cais("backup", "verify", tmp_path / "absent", fails=True)
 
 

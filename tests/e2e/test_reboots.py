@@ -322,6 +322,7 @@ class TestReplace:
         shutil.copy(a.file("/run/key"), e.file("/var/lib/recovery.key"))
         for name in "abd":
             site.machines[name].power_off()
+        assert not e.file("/var/lib/cais").exists()
         follow(site, guide.steps(guide.GUIDES / "emergencies/all-machines-lost.md"))
         wait_until("e serves", lambda: "nginx" in (site.fetch(e, e.address) or ""))
 

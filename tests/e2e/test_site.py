@@ -101,15 +101,15 @@ class TestTheFaultsAreReal:
 
     def test_a_power_cut_drops_unsynced_writes(self, machine):
         def survivors():
-            machine.run("sh", "-ec", "cd /var/lib/cais; rm -f *; echo synced >one; sync one .; echo unsynced >other")
+            machine.run("sh", "-ec", "mkdir -p /var/lib/own; cd /var/lib/own; sync /var/lib; rm -f *; echo synced >one; sync one .; echo unsynced >other")
             machine.cut_power()
             machine.boot()
             machine.make_private()
-            return [word for file in machine.file("/var/lib/cais").iterdir() for word in file.read_text().split()]
+            return [word for file in machine.file("/var/lib/own").iterdir() for word in file.read_text().split()]
         site_cluster.wait_for("a cut comes before the kernel's writeback", survivors, ["synced"])
 
     def test_a_full_disk_refuses_writes(self, machine):
-        write = ("dd", "if=/dev/zero", "of=/var/lib/cais/file", "bs=1M", "count=1")
+        write = ("dd", "if=/dev/zero", "of=/var/lib/file", "bs=1M", "count=1")
         with machine.full_disk():
             assert "No space left" in machine.run(*write, check=False).stderr
         machine.run(*write)

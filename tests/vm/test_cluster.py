@@ -197,8 +197,8 @@ def cluster(tmp_path_factory):
             (LOGS / "journal.log").write_text(made.c.run("journalctl"))
         finally:
             made.c.power_off()
-            for file in site.path.glob("*.root/cais/*/log"):
-                (LOGS / f"{file.parents[2].stem}-{file.parent.name}.log").write_bytes(file.read_bytes())
+            for file in site.path.glob("*.root/lib/cais/*/log"):
+                (LOGS / f"{file.parents[3].stem}-{file.parent.name}.log").write_bytes(file.read_bytes())
 
 
 def test_it_is_installed_and_joins(cluster):

@@ -12,6 +12,7 @@
 
 #include "server/api/operator/settings/restore.h"
 #include "server/api/state/verify.h"
+#include "server/api/state/zones.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -260,6 +261,7 @@ struct restored_dir {
     const char *path;
     struct bytes secret;
     const struct restore_options *options;
+    struct zones *out_zones;
 };
 
 /* This is the last step before the state appears, which must never exist without its key. */
@@ -269,21 +271,39 @@ static int prepare_restored(const void *context, struct txn *txn, char **out_pro
     const struct restored_dir *dir = context;
     int r = storage_prepare_restored(dir->options, txn, out_problem, out_notes);
 
+    if (r == 0 && !*out_problem)
+        r = zones_read(txn, dir->out_zones, NULL);
     if (r < 0 || *out_problem || !disk_key_exists(dir->path))
         return err_up(r);
     return err_up(own_key_save(dir->path, false, dir->secret));
 }
 
 static int restore(int fd, const char *dir, struct bytes secret,
-                   const struct restore_options *options, struct backup_report *out)
+                   const struct restore_options *options, struct zones *out_zones,
+                   struct backup_report *out)
 {
     scope(disk_secret_fini) struct buffer own = {0};
     int r = own_key_generate(&own);
-    const struct restored_dir restored = {dir, buffer_bytes(&own), options};
+    const struct restored_dir restored = {dir, buffer_bytes(&own), options, out_zones};
 
     return r < 0
                ? r
                : backup_restore(fd, dir, secret, restored.secret, prepare_restored, &restored, out);
+}
+
+static void print_next_steps(const char *dir, const struct zones *zones)
+{
+    scope(buffer_fini) struct buffer flag = {0};
+
+    shell_append_flag(&flag, "dir", dir);
+    printf("Restored in %s. Start the first manager there with `cais setup manager --force%s`\n"
+           "or `cais manager --bootstrap%s`; the others join it with empty directories.\n",
+           dir, buffer_text(&flag), buffer_text(&flag));
+    for (size_t i = 0; i < zones->count; i++)
+        printf("%s`--zone %s`%s",
+               i == 0 ? "On a new machine, add a zone that the services use: " : " or ",
+               zones->names[i], i + 1 == zones->count ? ".\n" : "");
+    puts("Do not restart any manager from before the restore.");
 }
 
 int restore_main(int argc, char **argv)
@@ -316,6 +336,7 @@ int restore_main(int argc, char **argv)
             "there with --bootstrap. The cluster's settings are restored, except those that "
             "name other servers, any-key, capacity-command and flags that only some managers had."};
     scope(disk_secret_fini) struct buffer secret = {0};
+    scope(zones_fini) struct zones zones = {0};
     struct backup_report report = {0};
     int fd, r;
 
@@ -329,19 +350,14 @@ int restore_main(int argc, char **argv)
         return EXIT_FAILED;
     for (enum key_folder folder = 0; secret.len == 0 && folder < KEY_FOLDER_INSIDE; folder++)
         find_recovery_key(fd, names[1], folder, &secret);
-    r = restore(fd, names[1], buffer_bytes(&secret), &options, &report);
+    r = restore(fd, names[1], buffer_bytes(&secret), &options, &zones, &report);
     close(fd);
     if (r == 0 && json) {
         print_json(&report, names[0], names[1]);
     } else if (r == 0) {
-        scope(buffer_fini) struct buffer dir = {0};
-
-        shell_append_flag(&dir, "dir", names[1]);
         print_report(&report);
-        printf("Restored in %s. Start the first manager there with `cais setup manager --force%s`\n"
-               "or `cais manager --bootstrap%s`; the others join it with empty directories.\n"
-               "Do not restart any manager from before the restore.\n%s",
-               names[1], buffer_text(&dir), buffer_text(&dir), report.notes);
+        print_next_steps(names[1], &zones);
+        fputs(report.notes, stdout);
     } else if (r == BACKUP_EXISTS || r == BACKUP_BUSY) {
         report_refusal(argv[0], names[1], r);
     } else {
