@@ -175,8 +175,6 @@ static int start_up(struct manager *manager)
     char *refusal;
     int r;
 
-    if (manager_removal_resume(options->dir))
-        return STARTUP_FAILED;
     refusal = manager_store_check_dir(options->dir, options->bootstrap || options->join);
     manager->encryption =
         (struct encryption){.program = "manager", .dir = options->dir, .options = options->disk};
@@ -340,8 +338,11 @@ static void run(struct manager *manager)
 /* Returns the exit status. */
 static int start_and_run(struct manager *manager)
 {
-    int r = start_up(manager);
+    int r;
 
+    if (manager_removal_resume(manager->options.dir))
+        return MANAGER_EXIT_REMOVED;
+    r = start_up(manager);
     if (r == STARTUP_DONE)
         return EXIT_SUCCESS;
     if (r != 0)
@@ -351,6 +352,8 @@ static int start_and_run(struct manager *manager)
     if (open_all(manager) != 0)
         return EXIT_FAILURE;
     run(manager);
+    if (manager->transport.is_unneeded)
+        return MANAGER_EXIT_REMOVED;
     return manager->transport.removed || manager->retirement.is_worn ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 

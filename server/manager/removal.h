@@ -7,6 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The exit code of a manager that has erased its state, after which systemd does not restart it. */
+enum { MANAGER_EXIT_REMOVED = 78 };
+
 /* Call after closing the storage. Failures are logged. */
 void manager_removal_erase(const char *dir, uint64_t id);
 

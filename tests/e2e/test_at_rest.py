@@ -294,7 +294,7 @@ def test_a_removed_manager_erases_its_state_but_one_that_a_recovery_left_out_doe
     cluster.three()
     own_key = cluster.path / ".cais-keys" / (cluster.path / "m3/key-name").read_text()
     cluster.run_cais("m1", "managers", "remove", "m3")
-    assert cluster.wait_end("m3") != 0
+    assert cluster.wait_end("m3") == 78  # Its unit's RestartPreventExitStatus.
     assert not any(each.exists() for each in (own_key, *(cluster.path / "m3" / name for name in ("state", "disk.key", "identity/key.pem"))))
     assert "was removed from the cluster" in refused(cluster, "m3", "--bootstrap")
 
