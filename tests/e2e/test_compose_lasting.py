@@ -176,6 +176,29 @@ def test_a_version_that_keeps_crashing_is_rolled_back(project):
     wait_until("only the old task runs", lambda: project.ids("a") == first)
 
 
+def test_only_the_file_can_ask_for_several_writers(lab, project):
+    def tags(service):
+        described = lab.client().describe_services(services=[f"app-{service}"], include=["TAGS"])["services"][0]
+        return {tag["key"]: tag["value"] for tag in described["tags"]}
+
+    def scale(service):
+        return lab.run_cais("services", "scale", f"app-{service}", "2", "--dir", lab.directory).stderr
+
+    services = {"db": box(volumes=["own:/own"]), "php": box(volumes=["site:/site", "/data"]), "web": box(volumes=["site:/site"], scale=2)}
+    project.write(services, volumes={"own": None, "site": None})
+    project.up()
+    assert [tags(name)["cais:volumes"] for name in services] == ["hold", "share", "share"]
+    assert "cais:volumes=share" in scale("db") and "the anonymous volume" in scale("php")
+
+    project.write({**services, "web": box(volumes=["site:/site:ro"]), "db": {**services["db"], "x-cais-failover": "1m"}},
+                  volumes={"own": None, "site": None})
+    before = project.ids("db")
+    project.up()
+    assert [tags(name)["cais:volumes"] for name in services] == ["hold"] * 3
+    assert tags("db")["cais:failover-after"] == "60" and project.ids("db") != before
+    assert project.up()["changes"] == []
+
+
 @pytest.mark.slow
 def test_volumes_follow_the_image_and_pin_only_who_has_them(lab, project):
     move_tag(project, 1, ["/a", "/b"])

@@ -2,7 +2,9 @@
 import contextlib
 import errno
 import os
+import re
 import subprocess
+import time
 
 import pytest
 
@@ -53,6 +55,60 @@ def test_a_held_task_waits_for_its_worker_and_a_preferring_one_reports_its_empty
     wait_until("the same task counts again", lambda: cluster.service("db")["runningCount"] == 1)
     assert cluster.wait_running("db") == (second, home)
     cluster.ecs.update_service(service="db", forceNewDeployment=True)
+    assert cluster.wait_running("db", other_than=second)[1] == home
+
+
+def test_with_the_defaults_of_ecs_a_volume_has_one_writer_and_nothing_starts_empty(cluster):
+    ecs, share = cluster.ecs, [{"key": "cais:volumes", "value": "share"}]
+    cluster.add_service("db", configuration={}, command="mkdir data/lock || touch data/met; trap 'sleep 0.3; rmdir data/lock; exit' TERM;"
+                                                        "echo $CAIS_TASK_ID >>data/starts; while :; do sleep 0.05; done")
+    first, home = cluster.wait_running("db")
+    ecs.update_service(service="db", forceNewDeployment=True)
+    second, where = cluster.wait_running("db", other_than=first)
+    assert where == home and not (cluster.path / home / "volumes/db/met").exists()
+
+    for second_writer in (lambda: ecs.update_service(service="db", desiredCount=2), lambda: ecs.run_task(taskDefinition="db"),
+                          lambda: ecs.create_service(serviceName="other", taskDefinition="db", desiredCount=1)):
+        with pytest.raises(ecs.exceptions.InvalidParameterException, match="cais:volumes=share"):
+            second_writer()
+    job = {"taskDefinition": "db", "overrides": {"containerOverrides": [{"name": "main", "command": ["true"]}]}}
+    beside = ecs.run_task(**job, count=3, tags=share)["tasks"]
+    assert [task["containerInstanceArn"] for task in beside] == 3 * [cluster.tasks("db")[0].raw["containerInstanceArn"]]
+    checklist = harness.Lab.run_cais("doctor", "--production", "--dir", cluster.path / "m1").stdout
+    assert re.search(r"^\S+ +data ", checklist, re.M) and not re.search(r"^(ok|empty) +data ", checklist, re.M)
+
+    cluster.kill_worker(home)
+    cluster.wait_event("db", f"waits for worker {home}")
+    refused = ecs.run_task(**job, tags=share)
+    assert not refused["tasks"] and refused["failures"][0]["reason"] == "VOLUME"
+    assert starts(cluster, "db") == {home: [first, second]}
+    assert ecs.run_task(**job, tags=[{"key": "cais:volumes", "value": "prefer"}])["tasks"]
+
+
+def test_a_scheduled_action_starts_no_second_writer(cluster):
+    cluster.add_service("db")
+    first, home = cluster.wait_running("db")
+    scaling = cluster.client("m1", service="application-autoscaling")
+    target = {"ServiceNamespace": "ecs", "ResourceId": "service/default/db", "ScalableDimension": "ecs:service:DesiredCount"}
+    scaling.register_scalable_target(**target, MinCapacity=0, MaxCapacity=1)
+    scaling.put_scheduled_action(**target, ScheduledActionName="up", ScalableTargetAction={"MinCapacity": 2, "MaxCapacity": 2},
+                                 Schedule=time.strftime("at(%Y-%m-%dT%H:%M:%S)", time.gmtime(time.time() + 3)))
+    cluster.wait_event("db", "runs only one task")
+    assert [task.id for task in cluster.tasks("db")] == [first]
+    cluster.ecs.tag_resource(resourceArn=cluster.service("db")["serviceArn"], tags=[{"key": "cais:volumes", "value": "share"}])
+    assert cluster.wait_running("db", other_than=first)[1] == home
+
+
+def test_failover_after_gives_a_running_service_a_lease_that_ends_while_it_waits(cluster):
+    cluster.add_service("db")
+    first, home = cluster.wait_running("db")
+    cluster.ecs.tag_resource(resourceArn=cluster.service("db")["serviceArn"], tags=[{"key": "cais:failover-after", "value": "5"}])
+    second, _ = cluster.wait_running("db", other_than=first)
+    cluster.kill_worker(home)
+    cluster.wait_event("db", f"(task {second}) stopped: Lease expired")
+    cluster.wait_event("db", f"waits for worker {home}")
+    assert not cluster.tasks("db")
+    cluster.start_workers(home)
     assert cluster.wait_running("db", other_than=second)[1] == home
 
 
