@@ -41,7 +41,9 @@ static const struct api_step setup[] = {
 
 static const char *const services[] = {"pg", "report", "cache", "etcd", "peer"};
 static const struct api_step creations[] = {
-    CREATE("pg", "pg", "'desiredCount':1"),
+    CREATE("pg", "pg",
+           "'desiredCount':1,"
+           "'deploymentConfiguration':{'minimumHealthyPercent':0,'maximumPercent':100}"),
     CREATE("report", "pg", "'desiredCount':1," TAG("volumes", "share")),
     CREATE("cache", "cache", "'desiredCount':1," TAG("volumes", "prefer")),
     CREATE("etcd", "etcd", "'desiredCount':3," TAG("members", "on")),
