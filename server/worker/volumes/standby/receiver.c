@@ -5,13 +5,13 @@
 #include <inttypes.h>
 #include <linux/btrfs.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 
 #include "server/base/mem.h"
-#include "server/base/text.h"
 #include "server/worker/volumes/standby/exchange.h"
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/store/subvolume.h"
@@ -58,15 +58,9 @@ static char *confine(const char *dir, const char *name, const char *jail)
 
 /* ---- space */
 
-static char *full(Volume__RoundAnswer *answer)
+char *receiver_check_space(const char *dir, uint64_t headroom_bytes)
 {
-    answer->is_full = true;
-    return mem_string("its disk is almost full: free some space");
-}
-
-char *receiver_check_space(const char *dir, uint64_t headroom_bytes, Volume__RoundAnswer *answer)
-{
-    return snapshot_store_free_bytes(dir) < headroom_bytes ? full(answer) : NULL;
+    return snapshot_store_free_bytes(dir) < headroom_bytes ? mem_string(strerror(ENOSPC)) : NULL;
 }
 
 /* Return how much may be written before the space is measured again. Others write too. */
@@ -101,7 +95,7 @@ static char *write_frame(const struct btrfs_process *process, struct buffer *fra
 
 /* Only what is flushed shows in the free space. */
 static char *feed(struct link *link, const struct btrfs_process *process, const char *dir,
-                  uint64_t headroom_bytes, Volume__RoundAnswer *answer)
+                  uint64_t headroom_bytes)
 {
     scope(buffer_fini) struct buffer frame = {0};
     uint64_t unmeasured = 0, stride = stride_bytes(dir, headroom_bytes);
@@ -118,7 +112,7 @@ static char *feed(struct link *link, const struct btrfs_process *process, const 
             continue;
         problem = states_flush(dir);
         if (!problem)
-            problem = receiver_check_space(dir, headroom_bytes, answer);
+            problem = receiver_check_space(dir, headroom_bytes);
         unmeasured = 0;
         stride = stride_bytes(dir, headroom_bytes);
     }
@@ -126,23 +120,16 @@ static char *feed(struct link *link, const struct btrfs_process *process, const 
 }
 
 static char *receive_in(struct link *link, const char *dir, const char *jail,
-                        uint64_t headroom_bytes, Volume__RoundAnswer *answer)
+                        uint64_t headroom_bytes, bool *out_has_refused)
 {
     const char *const argv[] = {"btrfs", "-q", "receive", "--chroot", "-m", jail, jail, NULL};
     struct btrfs_process process;
     char *problem = btrfs_process_start(argv, STDIN_FILENO, &process);
-    bool has_refused;
 
     if (problem)
         return problem;
-    problem = feed(link, &process, dir, headroom_bytes, answer);
-    problem = btrfs_process_finish(&process, problem, &has_refused);
-    if (problem && text_ends_with(problem, strerror(ENOSPC))) {
-        free(problem);
-        return full(answer);
-    }
-    answer->is_stream_refused = has_refused;
-    return problem;
+    problem = feed(link, &process, dir, headroom_bytes);
+    return btrfs_process_finish(&process, problem, out_has_refused);
 }
 
 /* A read-only subvolume cannot be moved to another directory, but its snapshot has the same id. */
@@ -165,17 +152,16 @@ static char *adopt(const struct round_draft *draft, const char *name, const char
 
 /* syncfs() reports the failed writes since its descriptor was opened. */
 char *receiver_run(struct link *link, const struct round_draft *draft, const char *name,
-                   uint64_t headroom_bytes, Volume__RoundAnswer *answer)
+                   uint64_t headroom_bytes, bool *out_has_refused)
 {
     scope(text_free) char *jail = draft_path(draft, name);
     scope(file_close) int fd = open(jail, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     char *problem = confine(draft->dir, name, jail);
 
     if (!problem)
-        problem = receive_in(link, draft->dir, jail, headroom_bytes, answer);
+        problem = receive_in(link, draft->dir, jail, headroom_bytes, out_has_refused);
     (void)umount2(jail, MNT_DETACH);
     if (!problem && syncfs(fd) < 0)
-        problem = errno == ENOSPC ? full(answer)
-                                  : mem_format("cannot write to its disk: %s", strerror(errno));
+        problem = mem_format("cannot write to its disk: %s", strerror(errno));
     return problem ? problem : adopt(draft, name, jail);
 }

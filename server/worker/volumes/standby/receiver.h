@@ -4,15 +4,14 @@
  */
 #pragma once
 
-#include "proto/volume_standby.pb-c.h"
 #include "server/worker/volumes/standby/draft.h"
 
 struct link;
 
 /* Receive the draft's state of one volume. Call in a private mount namespace. It fails before less
- * than `headroom_bytes` are free. The flags of `answer` are set to the kind of a failure. */
+ * than `headroom_bytes` are free. *out_has_refused is as in btrfs_process_finish(). */
 char *receiver_run(struct link *link, const struct round_draft *draft, const char *name,
-                   uint64_t headroom_bytes, Volume__RoundAnswer *answer);
+                   uint64_t headroom_bytes, bool *out_has_refused);
 
-/* Fail, and set answer->is_full, if less than `headroom_bytes` are free. */
-char *receiver_check_space(const char *dir, uint64_t headroom_bytes, Volume__RoundAnswer *answer);
+/* Fail with the text of ENOSPC if less than `headroom_bytes` are free. */
+char *receiver_check_space(const char *dir, uint64_t headroom_bytes);

@@ -1,6 +1,6 @@
 #include "server/worker/volumes/standby/target.h"
 
-#include <sys/param.h>
+#include <errno.h>
 
 #include "proto/codec/message.h"
 #include "server/base/mem.h"
@@ -51,6 +51,11 @@ static bool conclude(struct link *link, Volume__RoundAnswer *answer, char *probl
 
     if (problem)
         message_set_text(&answer->problem, problem);
+    if (text_ends_with(answer->problem, strerror(ENOSPC))) {
+        message_set_text(&answer->problem, mem_string("its disk is almost full: free some space"));
+        answer->is_full = true;
+        answer->is_stream_refused = false;
+    }
     failure = exchange_send(link, message);
     return !*answer->problem && !failure;
 }
@@ -119,14 +124,16 @@ static char *receive_states(struct link *link, const struct round_draft *draft,
                             const Volume__RoundStart *start, Volume__RoundAnswer *answer)
 {
     char *problem = file_systems_isolate_mounts();
+    bool has_refused = false;
 
     for (size_t i = 0; !problem && i < draft->count; i++) {
         uint64_t headroom = states_headroom_bytes(draft->dir) * (start->parents_ms[i] ? 1 : 2);
 
-        problem = receiver_check_space(draft->dir, headroom, answer);
+        problem = receiver_check_space(draft->dir, headroom);
         if (!problem)
-            problem = receiver_run(link, draft, draft->names[i], headroom, answer);
+            problem = receiver_run(link, draft, draft->names[i], headroom, &has_refused);
     }
+    answer->is_stream_refused = has_refused;
     return problem;
 }
 
