@@ -163,12 +163,16 @@ static int inspect_backup_files(const struct manager *manager, Operator__Inspect
         SEVERITY_RISK, "backup", "Restore that on its machine, or change the setting."};
     static const struct finding_kind gone = {
         SEVERITY_RISK, "backup", "Find out what removes it. The next backup ends this finding."};
+    static const struct finding_kind single = {
+        SEVERITY_RISK, "backup",
+        "Search its log for backup.twin_failed, and check its backup-schedule."};
     const struct manager_options *options = settings_sync_options(manager->settings);
     const char *self = manager->startup.self.member.name;
-    scope(text_free) char *path = NULL, *problem = backups_check(&(struct backups_config){
-                                            .options = &options->backup,
-                                            .manager_dir = options->dir,
-                                        });
+    const struct backups_config config = {.options = &options->backup,
+                                          .manager_dir = options->dir,
+                                          .manager = self,
+                                          .cluster = manager->startup.self.cluster};
+    scope(text_free) char *path = NULL, *problem = backups_check(&config);
     scope(txn_abort) struct txn *txn = NULL;
     scope(backups_record_free) State__Backups *backups = NULL;
     const State__Backup *newest;
@@ -186,6 +190,9 @@ static int inspect_backup_files(const struct manager *manager, Operator__Inspect
     if (text_equals(newest->manager, self) && *newest->directory && access(path, R_OK) < 0)
         inspection_add_production(inspection, &gone, "cluster",
                                   "manager %s cannot read the newest backup, %s", self, path);
+    if (backups_lack_twin(&config, backups))
+        inspection_add_production(inspection, &single, "cluster",
+                                  "manager %s has no backup as new as %s", self, newest->name);
     return 0;
 }
 

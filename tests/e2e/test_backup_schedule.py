@@ -133,6 +133,21 @@ def test_each_scheduled_backup_runs_once_across_leader_changes(cluster, tmp_path
     assert restored(cluster, max((tmp_path / "m3" / "backups").glob("*.backup")), "m4") == {"kept"}
 
 
+def test_a_backup_is_not_lost_with_the_leader(cluster, tmp_path):
+    cluster.more = ["--backup-keep", 2, "--backup-schedule", "1s"]
+    cluster.three()
+    cluster.client("m1").create_cluster(clusterName="kept")
+    key = cluster.export_recovery_key()
+    count = cluster.log("m2").count("backup.twin_made")
+    wait_until("m2 has replaced its twins", lambda: cluster.log("m2").count("backup.twin_made") > count + 3)
+    for name in ("m3", "m2", "m1"):
+        cluster.kill(name)
+    twins = sorted((tmp_path / "m2" / "backups").glob("*-m2.backup"))
+    assert 2 <= len(twins) <= 3
+    shutil.rmtree(tmp_path / "m1")
+    assert restored(cluster, twins[-1], "m4", "--disk-key", key) == {"kept"}
+
+
 def test_a_cluster_goes_on_from_the_copy_of_a_server_that_has_hung(cluster, server, tmp_path):
     key, far = tmp_path / "backup.key", tmp_path / "far" / "our backups"
     key.write_text("a passphrase for backups\n")

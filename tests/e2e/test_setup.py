@@ -65,6 +65,20 @@ def test_the_guide_word_for_word(site, capsys):
     assert connected(site) == ["a", "b", "c"]
 
 
+def test_a_new_cluster_has_its_newest_backup_on_every_machine(site):
+    def listed():
+        backups = json.loads(shell(site.machines["a"], "cais backups --json").stdout).get("backups", [])
+        return {each["manager"] for each in backups} == set("abc") and backups
+    newest = wait_until("each manager has saved the state after it joined", listed)[0]
+
+    def saved_since(machine):
+        started = newest["name"].rpartition("-")[0]
+        return [file for file in machine.file("/var/lib/cais/manager/backups").glob("*.backup") if file.name >= started]
+    for name in "abc":
+        file = wait_until(f"{name} has it", lambda: saved_since(site.machines[name]))[0]
+        assert "encrypted" in shell(site.machines[name], f"cais backup verify /var/lib/cais/manager/backups/{file.name}").stdout
+
+
 def test_no_token_is_left_and_no_second_cluster_can_begin(site):
     for machine in (site.machines["a"], site.machines["b"]):
         assert "CAIS1" not in traces(machine) and not list(machine.file("/var/lib/cais").glob("*/*.token"))

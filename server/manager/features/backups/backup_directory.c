@@ -7,6 +7,7 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -50,6 +51,17 @@ static char *list(const struct backup_directory *directory, struct backup_names 
             backup_names_add(out, entry->d_name);
     closedir(dir);
     return NULL;
+}
+
+char *backup_directory_newest(const struct backup_directory *directory, uint64_t *out_ms)
+{
+    scope(backup_names_fini) struct backup_names names = {0};
+    char *problem = access(directory->path, F_OK) == 0 ? list(directory, &names) : NULL;
+
+    *out_ms = 0;
+    for (size_t i = 0; i < names.complete.count; i++)
+        *out_ms = MAX(*out_ms, backup_name_time_ms(directory->cluster, names.complete.names[i]));
+    return problem;
 }
 
 char *backup_directory_remove(const struct backup_directory *directory, const char *name)

@@ -38,4 +38,7 @@ char *backup_directory_write(const struct backup_directory *directory, struct en
 char *backup_directory_prune(const struct backup_directory *directory, const char *newest,
                              const char *spared, size_t keep, struct backup_names *out);
 
+/* Get the start of this manager's newest backup, in whole seconds, or 0 if it has none. */
+char *backup_directory_newest(const struct backup_directory *directory, uint64_t *out_ms);
+
 char *backup_directory_remove(const struct backup_directory *directory, const char *name);

@@ -23,6 +23,15 @@ char *backup_name(const char *cluster, const char *manager, uint64_t made_ms)
     return mem_format("cais-%s-%s-%.*s.backup", cluster, time, MANAGER_CHARS, manager);
 }
 
+uint64_t backup_name_time_ms(const char *cluster, const char *name)
+{
+    struct tm utc = {0};
+
+    if (!strptime(name + strlen("cais--") + strlen(cluster), "%Y%m%dT%H%M%SZ", &utc))
+        return 0;
+    return (uint64_t)timegm(&utc) * 1000;
+}
+
 /* Each of these advances *at past what it expects, or returns false. */
 
 static bool skip_text(const char **at, const char *text)

@@ -17,6 +17,9 @@
 /* The caller frees the result. */
 char *backup_name(const char *cluster, const char *manager, uint64_t made_ms);
 
+/* Return the time in the name of one of this cluster's backups. */
+uint64_t backup_name_time_ms(const char *cluster, const char *name);
+
 struct name_list {
     char **names;
     size_t count;

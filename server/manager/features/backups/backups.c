@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "proto/codec/message.h"
@@ -24,6 +25,8 @@
 #define YEAR_MS                                                                                    \
     (UINT64_C(366) * 24 * 60 * 60 * 1000) /* How far back to search for a missed due time. */
 
+enum { TWIN_RETRY_MS = 60000, TWIN_OVERDUE_MS = 10 * 60000 };
+
 struct backups {
     struct backups_config config;
     struct backup_plan plan;
@@ -39,6 +42,7 @@ struct backups {
     /* A backup that is written but not yet accepted or rejected, or NULL. */
     State__Backup *pending;
     char stored_key[GENERATED_SECRET_CHARS + 1]; /* The last one for store_recovery_key(). */
+    uint64_t twin_retry_ms;                      /* By the controller's clock. */
 };
 
 /* Return the time after which due times need a backup. If the cluster has no backup yet, a recorded
@@ -57,12 +61,36 @@ static uint64_t needed_after(const struct backups *backups, const State__Backups
     return missed_ms <= started_ms ? missed_ms - 1 : started_ms;
 }
 
-/* Returns BACKUP_NEVER if no backup is due. */
+/* The state is worth saving at once if this manager has just joined a young cluster, or if copies
+ * have a new place. An older cluster would only lose its oldest backup to each new manager. */
+static bool is_needed_early(const struct backups *backups, const State__Backups *known)
+{
+    const char *place = backups->plan.copy;
+    bool has_own = false, has_copy = false;
+
+    for (size_t i = 0; i < known->n_backups; i++) {
+        has_own |= text_equals(known->backups[i]->manager, backups->config.manager);
+        has_copy |= text_equals(place, known->backups[i]->copy);
+    }
+    if (!has_own && known->n_backups < backups->plan.keep)
+        return true;
+    return backups->maker.controller.is_leader && place && !has_copy &&
+           known->last_made_ms < backups->started_ms;
+}
+
+/* Returns BACKUP_NEVER if no backup is due on this manager. */
 static uint64_t due_now(const struct backups *backups, const State__Backups *known)
 {
-    uint64_t now_ms = core_loop_wall_ms();
+    const uint64_t now_ms = core_loop_wall_ms();
+    const uint64_t due_ms =
+        backup_plan_last(&backups->plan, needed_after(backups, known, now_ms), now_ms);
 
-    return backup_plan_last(&backups->plan, needed_after(backups, known, now_ms), now_ms);
+    if (due_ms != BACKUP_NEVER)
+        return backups->maker.controller.is_leader ? due_ms : BACKUP_NEVER;
+    return backups->config.is_set_up && now_ms > backups_done_until(known, now_ms) &&
+                   is_needed_early(backups, known)
+               ? now_ms
+               : BACKUP_NEVER;
 }
 
 /* ---- taking backups */
@@ -229,6 +257,57 @@ static char *take_if_still_due(struct backups *backups)
     return problem ? problem : resolve_pending(backups, known);
 }
 
+/* ---- twins */
+
+/* No manager spreads a plain backup. */
+static bool needs_twin(const struct backup_directory *directory, const State__Backups *known)
+{
+    const State__Backup *newest = known->n_backups ? known->backups[known->n_backups - 1] : NULL;
+    scope(text_free) char *problem = NULL;
+    uint64_t own_ms;
+
+    if (!newest || !newest->enciphered || text_equals(newest->manager, directory->manager))
+        return false;
+    problem = backup_directory_newest(directory, &own_ms);
+    return problem || own_ms / 1000 < newest->made_ms / 1000;
+}
+
+static char *take_twin(struct backups *backups, const State__Backups *known)
+{
+    scope(backup_key_fini) struct backup_key key = {0};
+    State__Backup *twin = NULL;
+    char *problem = choose_key(backups, &key);
+
+    if (!problem && key.kek)
+        problem = backup_directory_write(&backups->directory, backups->config.env, key.kek,
+                                         MAX(core_loop_wall_ms(), known->last_made_ms), &twin);
+    if (!twin)
+        return problem;
+    log_info("backup.twin_made name=%s bytes=%" PRIu64, twin->name, twin->bytes);
+    problem = prune(backups, twin->name);
+    message_free(&twin->base);
+    return problem;
+}
+
+/* A failure is not recorded, because the cluster's backup has not failed. `cais doctor` finds the
+ * missing file instead. */
+static void provide_twin(struct backups *backups, const State__Backups *stale)
+{
+    scope(backups_record_free) State__Backups *known = NULL;
+    scope(text_free) char *problem = NULL;
+    const uint64_t now_ms = backups->maker.controller.now_ms;
+
+    if (now_ms < backups->twin_retry_ms || !needs_twin(&backups->directory, stale) ||
+        !backup_job_catch_up(&backups->maker) || backups_read(backups->config.env, &known) < 0 ||
+        !needs_twin(&backups->directory, known))
+        return;
+    problem = take_twin(backups, known);
+    if (!problem)
+        return;
+    log_error("backup.twin_failed error=\"%s\" again_in_ms=%d", problem, TWIN_RETRY_MS);
+    backups->twin_retry_ms = now_ms + TWIN_RETRY_MS;
+}
+
 static char *maker_step(struct backup_job *job, const State__Backups *known)
 {
     struct backups *backups = list_entry(job, struct backups, maker);
@@ -241,9 +320,10 @@ static char *maker_step(struct backup_job *job, const State__Backups *known)
         store_recovery_key(backups, known->recovery_key);
     if (backups->pending)
         return resolve_pending(backups, known);
-    if (!job->controller.is_leader || due_now(backups, known) == BACKUP_NEVER)
-        return remove_plain(backups, known);
-    return take_if_still_due(backups);
+    if (due_now(backups, known) != BACKUP_NEVER)
+        return take_if_still_due(backups);
+    provide_twin(backups, known);
+    return remove_plain(backups, known);
 }
 
 /* ---- copying */
@@ -405,6 +485,15 @@ void backups_close(struct backups *backups)
 }
 
 /* ---- queries */
+
+bool backups_lack_twin(const struct backups_config *config, const State__Backups *known)
+{
+    scope(text_free) char *path = directory_path(config);
+
+    return core_loop_wall_ms() > known->last_made_ms + TWIN_OVERDUE_MS &&
+           needs_twin(&(struct backup_directory){path, config->cluster, config->manager, NULL},
+                      known);
+}
 
 const struct backup_plan *backups_plan(const struct backups *backups)
 {

@@ -6,11 +6,15 @@
  * missed due times. The manager that took the newest backup copies it, whether or not it is still
  * the leader.
  *
+ * Every other manager then saves its own state, which is at least as new. These *twins* are not
+ * recorded or copied. They keep a backup from being lost with one machine.
+ *
  * Taking and copying backups have separate controllers, so that a hanging target does not delay
  * backups.
  */
 #pragma once
 
+#include "proto/state.pb-c.h"
 #include "server/base/bytes.h"
 #include "server/manager/controllers/runner.h"
 #include "server/manager/features/backups/backup_options.h"
@@ -37,6 +41,10 @@ char *backups_check(const struct backups_config *config);
 struct backups *backups_open(const struct backups_config *config);
 /* Call after runner_free(). Accepts NULL. */
 void backups_close(struct backups *backups);
+
+/* Return whether the twin of the newest backup is overdue on this manager. Thread-safe. `config`
+ * needs only its options, directory and names. */
+bool backups_lack_twin(const struct backups_config *config, const State__Backups *known);
 
 /* The next two functions are thread-safe and accept NULL. */
 const struct backup_plan *backups_plan(const struct backups *backups); /* The result is borrowed. */
