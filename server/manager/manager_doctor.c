@@ -18,6 +18,7 @@
 #include "server/manager/components/component.h"
 #include "server/manager/features/audit/audit_trail.h"
 #include "server/manager/features/backups/backups.h"
+#include "server/manager/features/backups/vault_store.h"
 #include "server/manager/features/doctor/port_plan.h"
 #include "server/manager/features/doctor/survival.h"
 #include "server/manager/features/logs/log_service.h"
@@ -196,6 +197,17 @@ static int inspect_backup_files(const struct manager *manager, Operator__Inspect
     return 0;
 }
 
+static void inspect_vault(const struct manager *manager, Operator__Inspection *inspection)
+{
+    static const struct finding_kind kind = {
+        SEVERITY_PROBLEM, "backup",
+        "Make space on its disk, or store the backups elsewhere (docs/reference/rds.md)."};
+
+    if (vault_is_full(manager->options.dir))
+        inspection_add(inspection, &kind, NULL,
+                       "its disk is too full for the backups of DB instances");
+}
+
 static void inspect_audit_trail(const struct manager *manager, Operator__Inspection *inspection)
 {
     static const struct finding_kind broken = {
@@ -271,6 +283,7 @@ static int inspect_own_machine(const struct manager *manager, struct buffer *out
     }
     inspect_api_certificate(&manager->options, inspection);
     inspect_audit_trail(manager, inspection);
+    inspect_vault(manager, inspection);
     inspect_scraping(manager, inspection);
     core_status(manager->core, &status);
     SET(inspection, knows_leader, status.leader != 0);

@@ -312,7 +312,7 @@ const struct flag manager_flags[] = {
      "for DB instances with StorageEncrypted: none refuses them; disks declares that the workers' "
      "disks and the shared file system are encrypted; lab uses a lab's encrypted disks [none]",
      FIELD(rds.encryption)},
-    {"rds-backups", "REPOSITORY", "the restic repository for new DB snapshots [none]",
+    {"rds-backups", "REPOSITORY", "the restic repository for new DB snapshots [the cluster's own]",
      FIELD(rds.backups)},
     {"rds-backup-secret", "NAME",
      "the secret with the password and credentials for --rds-backups [a generated password]",

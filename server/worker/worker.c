@@ -551,11 +551,13 @@ static void open_impairer(struct worker *worker, uv_loop_t *loop,
 
 static void open_volumes(struct worker *worker, uv_loop_t *loop, const struct worker_config *config)
 {
-    const struct volume_sync_config volumes = {.link = worker->link,
-                                               .identity = worker_core_identity(worker->core),
-                                               .store = worker->enrolment ? worker->store : NULL,
-                                               .dir = worker->dir,
-                                               .file_systems = config->file_systems};
+    const struct volume_sync_config volumes = {
+        .link = worker->link,
+        .identity = worker_core_identity(worker->core),
+        .store = worker->enrolment ? worker->store : NULL,
+        .dir = worker->dir,
+        .api = worker->metadata ? metadata_urls(worker->metadata)->api : NULL,
+        .file_systems = config->file_systems};
 
     worker->store_guard = store_guard_open(loop, worker->dir);
     worker->volumes = volume_sync_open(loop, &volumes);

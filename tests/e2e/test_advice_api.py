@@ -335,9 +335,6 @@ def test_settings_that_db_instances_need(cluster, terminal, tmp_path):
     again = refuse(terminal, create("secret", StorageEncrypted=True))
     terminal.follow("encrypted, run `cais settings set rds-encryption=disks`.")
     assert again()["DBInstance"]["StorageEncrypted"]
-    again = refuse(terminal, create("saved", BackupRetentionPeriod=7))
-    terminal.follow("it with `cais settings set rds-backups=REPOSITORY`.", REPOSITORY=tmp_path)
-    assert again()["DBInstance"]["BackupRetentionPeriod"] == 7
 
 
 def test_a_certificate_that_is_not_issued(cluster, terminal):

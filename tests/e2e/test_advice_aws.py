@@ -150,5 +150,5 @@ def test_a_db_instance_without_automated_backups(lab, terminal):
     lab.client(service="rds").create_db_instance(DBInstanceIdentifier="shop", Engine="postgres", DBInstanceClass="db.t3.micro", AllocatedStorage=20,
                                                  MasterUsername="app", MasterUserPassword="long password", BackupRetentionPeriod=0)
     terminal.watch("doctor")
-    terminal.follow("in place, run `aws rds modify-db-instance")
+    terminal.follow("Run `aws rds modify-db-instance --db-instance-identifier %s --backup")
     wait_until("a snapshot is expected", lambda: "DB instance shop: it has no automated snapshot yet" in terminal.cais("doctor"))

@@ -18,7 +18,7 @@ SKIPPED = {"build", ".git", "__pycache__", ".pytest_cache"}
 # These move directories, logs and links, or files that are written piece by piece.
 RENAMES = (
     "storage/files/", "storage/metrics/part.c", "server/cli/commands/cmd_backup.c", "server/lab/disks_clocks/cmd_container.c",
-    "server/lab/cmd_order.c", "server/manager/features/backups/backup_directory.c", "server/setup/files.c",
+    "server/lab/cmd_order.c", "server/manager/features/backups/", "server/setup/files.c",
     "server/system/tar_unpack.c", "server/worker/images/", "server/worker/logs/log_file.c", "server/worker/network/network_record.c",
     "server/worker/network/network_subnet.c", "server/worker/runtime/", "server/worker/supervisor/message_file.c", "tests/",
 )

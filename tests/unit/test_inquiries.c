@@ -164,6 +164,35 @@ TEST(a_silent_manager_is_waited_for_until_the_timeout)
     ck_assert_ptr_null(answer_of(3));
 }
 
+/* Return how long it takes. */
+static uint64_t query_as_one_of_a_series(void)
+{
+    const uint64_t begun_ms = uv_now(&loop);
+    const unsigned count = done + 1;
+
+    inquiry_fini(&current_inquiry);
+    current_inquiry =
+        (struct inquiry){.query = {"Count", {"all", 3}, 0}, .skips_silent = true, .done = on_done};
+    ck_assert(inquiries_submit(managers[1].inquiries, &current_inquiry));
+    loop_until(done == count);
+    return uv_now(&loop) - begun_ms;
+}
+
+TEST(a_series_waits_for_a_silent_manager_only_once)
+{
+    managers[3].is_silent = true;
+    ck_assert_uint_ge(query_as_one_of_a_series(), INQUIRY_MS);
+    ck_assert_uint_lt(query_as_one_of_a_series(), INQUIRY_MS / 2);
+    ck_assert_ptr_nonnull(answer_of(2));
+
+    managers[3].is_silent = false;
+    inquiry_fini(&current_inquiry);
+    query_all();
+    loop_until(done == 3);
+    query_as_one_of_a_series();
+    ck_assert_ptr_nonnull(answer_of(3));
+}
+
 TEST(a_broadcast_completes_with_a_majority)
 {
     managers[3].is_silent = true;

@@ -88,7 +88,7 @@ static void set_up(void)
     tag_digest = NULL;
     join_worker(1, "us-east-1a", "plain");
     change("CreateDBParameterGroup", GROUP ",'DBParameterGroupFamily':'postgres17'");
-    change("CreateDBInstance", NEW "," DB "," GROUP);
+    change("CreateDBInstance", NEW "," DB "," GROUP ",'BackupRetentionPeriod':0");
     run_task();
     assert_status("creating");
     run_task();
@@ -114,7 +114,6 @@ static const struct {
     {"CreateDBInstance", NEW ",'DBInstanceIdentifier':'DB'", "already exists"},
     {"CreateDBInstance", NEW ",'MultiAZ':true", "rds-file-system"},
     {"CreateDBInstance", NEW ",'StorageEncrypted':true", "rds-encryption"},
-    {"CreateDBInstance", NEW ",'BackupRetentionPeriod':7", "rds-backups"},
     {"CreateDBInstance", NEW ",'KmsKeyId':'key'", "KmsKeyId"},
     {"CreateDBInstance", NEW ",'EnableIAMDatabaseAuthentication':true", "EnableIAM"},
     {"CreateDBInstance", NEW ",'MasterUsername':'a;b'", "only letters"},
@@ -127,7 +126,6 @@ static const struct {
     {"ModifyDBParameterGroup", GROUP ",'Parameters':[{'ParameterName':'FSYNC'}]", "FSYNC"},
     {"RebootDBInstance", DB ",'ForceFailover':true", "Multi-AZ"},
     {"DeleteDBInstance", DB, "SkipFinalSnapshot"},
-    {"DeleteDBInstance", DB ",'FinalDBSnapshotIdentifier':'last'", "rds-backups"},
     {"DeleteDBParameterGroup", GROUP, "uses"},
 };
 
@@ -135,6 +133,18 @@ TEST(unsupported_rds_requests_are_refused)
 {
     for (int i = 0; i < ROWS(refusals); i++)
         assert_has(call(refusals[i].operation, refusals[i].members), refusals[i].error);
+}
+
+TEST(an_instance_has_backups_without_a_setting_from_level_5_on)
+{
+    change("CreateDBInstance", NEW);
+    assert_has(call("DescribeDBInstances", NEW_DB), "\"BackupRetentionPeriod\":1");
+    world_reopen_at(4);
+    create_cluster("default");
+    assert_has(call("CreateDBInstance", NEW ",'BackupRetentionPeriod':7"), "rds-backups");
+    change("CreateDBInstance", NEW);
+    world_raise_level(5);
+    assert_has(call("DescribeDBInstances", NEW_DB), "\"BackupRetentionPeriod\":0");
 }
 
 TEST(parameters_cannot_run_commands_name_paths_or_skip_passwords)

@@ -9,7 +9,7 @@
 #include "server/services/rds/manager/replica_metrics.h"
 #include "tests/unit/rds_world.h"
 
-#define MULTI_AZ NEW "," DB "," GROUP ",'MultiAZ':true"
+#define MULTI_AZ NEW "," DB "," GROUP ",'MultiAZ':true,'BackupRetentionPeriod':0"
 
 static unsigned task_count, tasks[DB_MEMBERS];
 

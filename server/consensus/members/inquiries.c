@@ -28,6 +28,7 @@ struct inquiries {
     bool closing;
 
     struct member members[LIMIT_MANAGERS];
+    bool is_silent[LIMIT_MANAGERS]; /* For each member, as in inquiry.skips_silent. */
     size_t member_count;
     uint64_t connected[CONNECTED_MAX]; /* Connected peers that support inquiries. */
     size_t connected_count;
@@ -195,6 +196,13 @@ static bool is_connected(const struct inquiries *inquiries, uint64_t peer)
     return false;
 }
 
+static void set_silent(struct inquiries *inquiries, uint64_t manager, bool is_silent)
+{
+    for (size_t i = 0; i < inquiries->member_count; i++)
+        if (inquiries->members[i].id == manager)
+            inquiries->is_silent[i] = is_silent && manager != inquiries->config.self;
+}
+
 /* Query one manager, if possible. */
 static void query_manager(struct inquiries *inquiries, const struct inquiry *inquiry,
                           struct inquiry_part *part)
@@ -233,6 +241,7 @@ static void begin_inquiry(struct inquiries *inquiries, struct inquiry *inquiry)
         *part = (struct inquiry_part){.manager = inquiries->members[i].id};
         memcpy(part->name, inquiries->members[i].name, sizeof part->name);
         query_manager(inquiries, inquiry, part);
+        part->is_awaited &= !(inquiry->skips_silent && inquiries->is_silent[i]);
     }
     list_append(&inquiries->running, &inquiry->link);
     inquiries->running_count++;
@@ -260,6 +269,9 @@ static void complete_finished(struct inquiries *inquiries)
         if (is_awaited(inquiry) && inquiry->until_ms > uv_now(inquiries->loop) &&
             !inquiries->closing)
             continue;
+        for (size_t i = 0; i < inquiry->part_count && is_awaited(inquiry); i++)
+            if (inquiry->parts[i].is_awaited)
+                set_silent(inquiries, inquiry->parts[i].manager, true);
         list_remove(link);
         inquiries->running_count--;
         inquiry->done(inquiry);
@@ -362,6 +374,7 @@ static struct inquiry_part *find_part(struct inquiry *inquiry, uint64_t manager)
 static void handle_finding(struct inquiries *inquiries, uint64_t from, uint64_t number, bool failed,
                            struct bytes response)
 {
+    set_silent(inquiries, from, false);
     list_each (link, &inquiries->running) {
         struct inquiry *inquiry = list_entry(link, struct inquiry, link);
         struct inquiry_part *part = inquiry->number == number ? find_part(inquiry, from) : NULL;
@@ -398,6 +411,8 @@ bool inquiries_receive(struct inquiries *inquiries, const Peer__PeerFrame *frame
 
 void inquiries_set_members(struct inquiries *inquiries, const struct member *members, size_t count)
 {
+    for (size_t i = 0; i < count; i++)
+        inquiries->is_silent[i] &= inquiries->members[i].id == members[i].id;
     inquiries->member_count = count;
     if (count > 0)
         memcpy(inquiries->members, members, count * sizeof *members);
@@ -411,6 +426,7 @@ void inquiries_on_hello(struct inquiries *inquiries, uint64_t peer, const Peer__
         if (inquiries->connected[i] != peer)
             inquiries->connected[count++] = inquiries->connected[i];
     inquiries->connected_count = count;
+    set_silent(inquiries, peer, false);
     if (hello && count < CONNECTED_MAX)
         inquiries->connected[inquiries->connected_count++] = peer;
     if (!hello)

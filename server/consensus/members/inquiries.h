@@ -47,6 +47,9 @@ struct inquiry_part {
 struct inquiry {
     struct peer_query query; /* Its pointers are borrowed until done(). */
     bool is_broadcast;       /* All managers should store it, and a majority is enough. */
+    /* One of a long series, which must not wait for a machine that is off. A manager that has
+     * missed a deadline, and has not responded since, is queried but not waited for. */
+    bool skips_silent;
     /* If not 0, only one other manager is queried: the n-th after this one, counted round and round
      * the others. */
     size_t successor;

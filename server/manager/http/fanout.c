@@ -27,6 +27,7 @@ void fanout_start(struct pending_call *pending)
                   .at_ms = core_loop_wall_ms()},
         .is_broadcast =
             pending->operation->kind == OPERATION_WRITES_LOCAL && !pending->operation->awaits_all,
+        .skips_silent = pending->operation->awaits_all,
         .done = on_inquiry_done,
         .caller = pending->call.share.caller};
     if (api->config.inquiries && inquiries_submit(api->config.inquiries, &pending->inquiry))

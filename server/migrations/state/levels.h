@@ -87,6 +87,7 @@ enum level_change {
     LEVEL_ZONE_DELEGATION = 4,     /* A new public zone inside another waits for its delegation. */
 
     LEVEL_CLOSED_TO_OUTSIDERS = 5, /* Other machines need HTTPS, and get no private names. */
+    LEVEL_DEFAULT_BACKUPS = 5,     /* Data is backed up without a repository of its own. */
     LEVEL_DEFAULT_GROUP = 5,       /* The default group filters listeners, ports and mounts. */
     LEVEL_ENCRYPTION = 5,    /* Directories and backups are encrypted without an operator's key. */
     LEVEL_ONE_WRITER = 5,    /* A shared volume holds its tasks, and has one writer. */

@@ -1,10 +1,39 @@
 #include "server/model/task/repository.h"
 
+#include <inttypes.h>
+#include <openssl/hmac.h>
+#include <openssl/sha.h>
+
+#include "server/base/hex.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/base/url.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+
+bool repository_is_vault(const char *location)
+{
+    return location && (text_equals(location, VAULT_LOCATION) ||
+                        text_starts_with(location, VAULT_LOCATION "/"));
+}
+
+char *repository_derive(const char *key, const char *purpose)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    char digits[2 * sizeof digest + 1];
+
+    mem_must_have(HMAC(EVP_sha256(), key, (int)strlen(key), (const uint8_t *)purpose,
+                       strlen(purpose), digest, NULL));
+    return mem_string(hex_put(digest, sizeof digest, digits));
+}
+
+char *repository_vault_login(uint64_t job_id, const char *repository_password)
+{
+    scope(text_free) char *user = mem_format("%" PRIu64, job_id);
+    scope(text_free) char *password = repository_derive(repository_password, user);
+
+    return mem_format("%s:%s", user, password);
+}
 
 /* [USER@]HOST:PATH, or //[USER@]HOST[:PORT]/PATH. */
 static bool is_plain_login(const char *rest)

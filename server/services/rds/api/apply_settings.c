@@ -14,6 +14,7 @@
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/engines.h"
 #include "server/services/rds/api/parts.h"
+#include "server/services/rds/api/repository.h"
 
 enum { MYSQL_USER_CHARS = 32 };
 
@@ -194,13 +195,13 @@ static int resolve_encryption(struct apply *a, Database__Instance *instance)
                                     "encrypted, run `cais settings set rds-encryption=disks`.");
 }
 
-/* As in AWS, backups are kept for one day by default, but only if there is a place for them. */
+/* As in AWS, backups are kept for one day by default. Earlier levels may have no place. */
 static int resolve_backups(struct apply *a, Rds__CreateDBInstanceRequest *spec)
 {
     scope(text_free) char *repository = NULL;
     int r = spec->backup_retention_period > 0
                 ? db_repository(a, "BackupRetentionPeriod", &repository)
-                : db_setting(a, "rds-backups", &repository);
+                : db_repository_find(a->txn, &repository);
 
     if (!spec->has_backup_retention_period)
         SET(spec, backup_retention_period, repository ? 1 : 0);

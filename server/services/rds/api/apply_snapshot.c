@@ -5,6 +5,7 @@
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/engines.h"
+#include "server/services/rds/api/repository.h"
 
 #define refuse_state(a, ...) db_refuse((a), db_snapshots.wrong_state, __VA_ARGS__)
 
@@ -14,7 +15,7 @@ enum { RETRY_MS = 10 * 60 * 1000 }; /* After an automated snapshot has failed. *
 
 int db_repository(struct apply *a, const char *feature, char **out)
 {
-    int r = db_setting(a, "rds-backups", out);
+    int r = db_repository_find(a->txn, out);
 
     if (r < 0 || *out)
         return err_up(r);

@@ -136,8 +136,8 @@ static int inspect_archive(const struct render *render, const Database__Instance
 {
     static const struct finding_kind kind = {
         SEVERITY_RISK, "backup",
-        "Check that the instance is available, and that its worker reaches the repository of the "
-        "setting rds-backups (docs/reference/rds.md)."};
+        "Check that the instance is available, and that its worker has restic and reaches the "
+        "repository (docs/reference/rds.md)."};
     scope(text_free) char *subject = mem_format("DB instance %s", instance->name), *problem = NULL;
     const uint64_t saved_ms = db_archive_mark(instance).time_ms ?: instance->archive->ordered_ms;
     uint64_t latest_ms;

@@ -146,7 +146,7 @@ static int inspect_snapshots(const struct render *render, const Database__Instan
         "If a snapshot has failed, the instance's StatusInfos say why (docs/reference/rds.md)."};
     scope(text_free) char *subject = mem_format("DB instance %s", instance->name);
     scope(text_free) char *enable =
-        mem_format("With the setting rds-backups in place, run `aws rds modify-db-instance "
+        mem_format("Run `aws rds modify-db-instance "
                    "--db-instance-identifier %s --backup-retention-period 7 --apply-immediately`.",
                    instance->name);
     const struct finding_kind off = {SEVERITY_RISK, "backup", enable};

@@ -6,6 +6,7 @@
 #include "server/api/secretsmanager/api.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/consensus/core/visibility.h"
+#include "server/services/rds/api/repository.h"
 #include "server/services/rds/manager/plan.h"
 #include "server/system/log.h"
 
@@ -129,7 +130,8 @@ static int build_plan(struct controller *controller, struct db_plan *plan)
     scope(txn_abort) struct txn *txn = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;
     scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *secret, *repository;
+    const Operator__StoredSetting *secret;
+    scope(text_free) char *repository = NULL;
     size_t count = 0;
     int r = count_records(controller->host.env, &count);
 
@@ -140,14 +142,14 @@ static int build_plan(struct controller *controller, struct db_plan *plan)
         r = table_settings(txn, &settings);
     if (r == 0)
         r = stored_settings_get(txn, &stored);
+    if (r == 0)
+        r = db_repository_find(txn, &repository);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
     secret = stored_settings_find(stored, "rds-backup-secret");
-    repository = stored_settings_find(stored, "rds-backups");
-    *plan =
-        (struct db_plan){txn, settings, controller->wall_ms,
-                         .backup_secret = secret ? secret->value : DB_BACKUP_SECRET,
-                         .repository = repository && *repository->value ? repository->value : NULL};
+    *plan = (struct db_plan){txn, settings, controller->wall_ms,
+                             .backup_secret = secret ? secret->value : DB_BACKUP_SECRET,
+                             .repository = repository};
     r = db_plan_instances(plan);
     return err_up(r < 0 ? r : db_plan_snapshots(plan));
 }

@@ -6,6 +6,7 @@
 #include "server/api/secretsmanager/tables.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/model/task/repository.h"
 #include "server/system/random_bytes.h"
 
 enum { PASSWORD_CHARS = 28 };
@@ -44,11 +45,16 @@ int db_random_password(char **out)
     return 0;
 }
 
+const char *db_secret_of(const struct db_plan *plan, const char *repository)
+{
+    return repository_is_vault(repository) ? DB_BACKUP_SECRET : plan->backup_secret;
+}
+
 /* Each generated password has its own directory, since no later one could open the repository. */
 int db_repository_of(const struct db_plan *plan, const Database__Backup *backup, char **out)
 {
     scope(secret_record_free) State__Secret *secret = NULL;
-    int r = text_equals(plan->backup_secret, DB_BACKUP_SECRET)
+    int r = text_equals(db_secret_of(plan, backup->repository), DB_BACKUP_SECRET)
                 ? table_get(plan->txn, &secret_table, key_text(DB_BACKUP_SECRET), &secret)
                 : 0;
 

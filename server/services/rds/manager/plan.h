@@ -23,7 +23,7 @@ struct db_plan {
     const State__Settings *settings;
     uint64_t now_ms; /* Since the epoch. */
     const char *backup_secret;
-    const char *repository; /* The setting rds-backups, or NULL. */
+    const char *repository; /* As from db_repository_find(). */
 
     struct db_step *steps; /* The caller frees these, and their messages. */
     size_t count;
@@ -49,8 +49,11 @@ int db_plan_add_json(struct db_plan *plan, const ProtobufCMessageDescriptor *typ
 /* The caller frees *out. */
 int db_random_password(char **out);
 
+/* Return the name of the secret with a repository's password. */
+const char *db_secret_of(const struct db_plan *plan, const char *repository);
+
 /* Create the repository's password, unless it exists. Returns 0 or DB_PLANNED. */
-int db_plan_backup_secret(struct db_plan *plan);
+int db_plan_backup_secret(struct db_plan *plan, const char *repository);
 
 /* Issue the instance's certificate, unless the cluster's current CA has. Returns 0 or DB_PLANNED.
  */

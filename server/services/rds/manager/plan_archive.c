@@ -51,7 +51,7 @@ static int follow_task(struct db_plan *plan, const Database__Instance *instance,
     if (r < 0)
         return err_up(r);
     upload.repository = repository;
-    upload.secret = (char *)plan->backup_secret;
+    upload.secret = (char *)db_secret_of(plan, repository);
     upload.before = command;
     upload.archive = instance->id;
     target.worker_seq = parts->worker->seq;
@@ -73,7 +73,7 @@ int db_plan_archive(struct db_plan *plan, const Database__Instance *instance,
     if (instance->spec->backup_retention_period == 0 || !db_engine_archives(instance->spec) ||
         !plan->repository)
         return instance->archive ? order(plan, instance, NULL) : 0;
-    r = db_plan_backup_secret(plan);
+    r = db_plan_backup_secret(plan, plan->repository);
     if (r == 0)
         r = follow_task(plan, instance, parts, volume);
     return r < 0 ? err_up(r) : r;

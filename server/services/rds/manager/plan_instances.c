@@ -367,7 +367,7 @@ static int restore_volume(struct subject *s)
     r = DB_REQUEST(s->plan, operator__restore_volume, "{ss ss ss ss* sb s{ss ss}}", "cluster",
                    instance->cluster, "name", s->volume->name, "worker", s->parts.worker->id,
                    "snapshot", instance->recovery ? NULL : instance->restored->id, "replace", true,
-                   "plan", "repository", repository, "secret", s->plan->backup_secret);
+                   "plan", "repository", repository, "secret", db_secret_of(s->plan, repository));
     if (r == DB_PLANNED && instance->recovery)
         db_restore_from_archive(instance->recovery,
                                 (void *)s->plan->steps[s->plan->count - 1].request);

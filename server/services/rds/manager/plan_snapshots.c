@@ -175,10 +175,10 @@ static int list_deleted(const struct pass *pass, json_t *ids)
     return err_up(scan.error);
 }
 
-int db_plan_backup_secret(struct db_plan *plan)
+int db_plan_backup_secret(struct db_plan *plan, const char *repository)
 {
     scope(text_free) char *password = NULL;
-    int r = text_equals(plan->backup_secret, DB_BACKUP_SECRET)
+    int r = text_equals(db_secret_of(plan, repository), DB_BACKUP_SECRET)
                 ? table_has(plan->txn, &secret_table, key_text(DB_BACKUP_SECRET))
                 : 0;
 
@@ -216,7 +216,7 @@ static int start_job(struct pass *pass)
     const bool is_continued = snapshot->archive_since_ms != 0;
     scope(text_free) char *label = is_continued ? db_label_of(snapshot->spec) : NULL;
     scope(text_free) char *repository = NULL;
-    int r = db_plan_backup_secret(plan);
+    int r = db_plan_backup_secret(plan, snapshot->backup->repository);
 
     if (r == 0)
         r = list_deleted(pass, forget);
@@ -225,8 +225,8 @@ static int start_job(struct pass *pass)
     if (r == 0)
         r = DB_REQUEST(plan, operator__backup_volume, "{ss ss sb s{ss ss ss+ ss sO si ss* ss*}}",
                        "cluster", instance->cluster, "name", volume, "createRepository", true,
-                       "plan", "repository", repository, "secret", plan->backup_secret, "before",
-                       copy_command(instance, is_continued), snapshot->id, "after",
+                       "plan", "repository", repository, "secret", db_secret_of(plan, repository),
+                       "before", copy_command(instance, is_continued), snapshot->id, "after",
                        DB_SCRIPT_RUN "drop_backup", "forget", forget, "keep", 0, "archive",
                        is_continued ? instance->id : NULL, "label", label);
     if (r < 0)
@@ -273,8 +273,9 @@ static int delete_password(struct db_plan *plan)
                        "ForceDeleteWithoutRecovery", true);
     if (r < 0)
         return err_up(r);
-    while (text_equals(plan->backup_secret, DB_BACKUP_SECRET) && scan_next(&scan, &snapshot))
-        db_plan_add(plan, advance_new(snapshot, "", ""));
+    while (scan_next(&scan, &snapshot))
+        if (text_equals(db_secret_of(plan, snapshot->backup->repository), DB_BACKUP_SECRET))
+            db_plan_add(plan, advance_new(snapshot, "", ""));
     return err_up(scan.error);
 }
 

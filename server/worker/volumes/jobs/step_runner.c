@@ -192,6 +192,7 @@ static int send_start(const struct step_runner *runner, const struct job *job, i
     start.order = &order;
     start.dir = (char *)config->dir;
     start.address = (char *)config->address;
+    start.api = config->api ? (char *)config->api : "";
     start.pool = pool_of_worker(config->file_systems);
     if (order.from_state)
         start.standby = (Volume__StandbyOrder *)standbys_find(config->standbys, order.volume);

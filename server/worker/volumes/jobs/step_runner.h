@@ -21,6 +21,7 @@ struct step_runner;
 struct step_runner_config {
     const char *dir;
     const char *address;
+    const char *api;                                 /* As in volume.StepStart, or NULL. */
     const struct file_system_settings *file_systems; /* May be NULL. */
     const char *path; /* The program that calls step_main(), and its arguments. */
     const char *const *argv;

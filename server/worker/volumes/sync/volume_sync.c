@@ -291,6 +291,7 @@ struct volume_sync *volume_sync_open(uv_loop_t *loop, const struct volume_sync_c
                                              .context = sync};
     struct step_runner_config runner = {.dir = config->dir,
                                         .address = config->identity->address,
+                                        .api = config->api,
                                         .file_systems = config->file_systems,
                                         .path = SPAWN_SELF,
                                         .argv = step_argv,

@@ -23,6 +23,7 @@ struct volume_sync_config {
     const Worker__RegisterRequest *identity;
     struct store *store; /* For the worker's TLS credentials. NULL if it runs without TLS. */
     const char *dir;
+    const char *api;                                 /* From metadata_urls(), or NULL. */
     const struct file_system_settings *file_systems; /* May be NULL. */
 };
 

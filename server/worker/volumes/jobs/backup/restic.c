@@ -9,6 +9,8 @@
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
+#include "server/model/task/repository.h"
 #include "server/system/clock.h"
 #include "server/system/procfs.h"
 #include "server/system/program.h"
@@ -24,9 +26,20 @@ enum {
     PROGRESS_CPU_TICKS = 50,
 };
 
+/* The agent's proxy leads to any manager that is up. The caller frees the result. */
+static char *vault_url(const struct step *step, const char *repository)
+{
+    scope(text_free) char *login =
+        repository_vault_login(step->order->job_id, step->order->secret_value);
+
+    return mem_format("rest:http://%s@%s" VAULT_PATH "%s/", login,
+                      url_after_scheme(step->start->api), repository + strlen(VAULT_LOCATION));
+}
+
 char *restic_init_at(struct restic *restic, const struct step *step, const char *repository)
 {
     const Volume__Order *order = step->order;
+    scope(text_free) char *url = NULL;
     char *problem = steps_require("restic");
 
     *restic = (struct restic){.step = step, .lock_wait_ms = LOCK_WAIT_MS, .stall_ms = STALL_MS};
@@ -37,6 +50,10 @@ char *restic_init_at(struct restic *restic, const struct step *step, const char 
         return problem;
     if (!repository)
         return mem_string("the job has no repository");
+    if (repository_is_vault(repository) && !*step->start->api)
+        return mem_string("the worker has no proxy to the managers' API: see its log");
+    if (repository_is_vault(repository))
+        repository = url = vault_url(step, repository);
     return environment_init(&restic->environment, repository, order->secret_value, step->job_path);
 }
 
@@ -100,6 +117,8 @@ static int explain(struct restic *restic, int status)
         summary = "the secret does not have the repository's password";
     } else if (strstr(errors, "no space left on device")) {
         summary = "a disk is full";
+    } else if (strstr(errors, "507 Insufficient Storage")) {
+        summary = "the repository is full";
     }
     free(restic->problem);
     restic->problem = mem_format("%s (%s)", summary, cause);
