@@ -1,7 +1,9 @@
 #include "server/api/volumes/backup_plan.h"
 
+#include "server/api/operator/off_site.h"
 #include "server/api/render.h"
 #include "server/api/secretsmanager/value_from.h"
+#include "server/base/text.h"
 
 /* A stored time that is further ahead than this came from a wrong clock. */
 enum { CLOCK_ERROR_MS = 5 * 60 * 1000 };
@@ -40,6 +42,17 @@ Operator__VolumeBackupPlan *backup_plan_merge(const Operator__VolumeBackupPlan *
     return plan;
 }
 
+static int check_off_site(struct txn *txn, const char *repository, char **out_obstacle)
+{
+    scope(off_site_fini) struct off_site site = {0};
+    int r = off_site_read(txn, &site);
+
+    if (r == 0 && !off_site_has(&site, "volumes", repository))
+        *out_obstacle = mem_string("the secret " OFF_SITE_SECRET " is only for the repositories of "
+                                   "volumes in the place of backup-copy: pass --secret");
+    return err_up(r);
+}
+
 int backup_plan_check(struct txn *txn, const Operator__VolumeBackupPlan *plan, char **out_obstacle)
 {
     scope(text_free) char *value = NULL;
@@ -51,6 +64,8 @@ int backup_plan_check(struct txn *txn, const Operator__VolumeBackupPlan *plan, c
                                    "pass --repository and --secret");
         return 0;
     }
+    if (text_equals(plan->secret, OFF_SITE_SECRET))
+        return err_up(check_off_site(txn, plan->repository, out_obstacle));
     r = value_from_read(txn, plan->secret, &value, &problem);
     if (problem)
         *out_obstacle = mem_format("cannot read the secret \"%.128s\": %s", plan->secret, problem);

@@ -1,6 +1,7 @@
 #include "server/api/volumes/orders.h"
 
 #include "server/api/hooks.h"
+#include "server/api/operator/off_site.h"
 #include "server/api/render.h"
 #include "server/api/secretsmanager/value_from.h"
 #include "server/api/volumes/job.h"
@@ -35,7 +36,7 @@ int volume_order_add_secret(struct txn *txn, const char *secret, Volume__Order *
 
     if (value)
         order->secret_value = value;
-    return err_up(r);
+    return err_up(r < 0 ? r : off_site_complete_order(txn, order));
 }
 
 static int add_repository(struct txn *txn, const Volume__Volume *volume, Volume__Order *order)

@@ -115,7 +115,7 @@ static unsigned run_once(struct backup_job *job)
     return job->backoff_ms;
 }
 
-static uint64_t backup_job_run(struct controller *controller)
+uint64_t backup_job_run(struct controller *controller)
 {
     unsigned wait_ms = run_once(list_entry(controller, struct backup_job, controller));
 

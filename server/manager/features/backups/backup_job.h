@@ -9,7 +9,7 @@
 #include "server/manager/features/backups/backup_names.h"
 
 struct backup_job {
-    struct controller controller; /* Its type is backup_job_type. */
+    struct controller controller;
     const char *manager;
     /* How it reports a failure: "failed" or "copy_failed". */
     Command__ReportBackup__WhatCase failure;
@@ -20,6 +20,8 @@ struct backup_job {
 };
 
 extern const struct controller_type backup_job_type;
+/* Its run(), for a job of another type. */
+uint64_t backup_job_run(struct controller *controller);
 
 /* The next four functions wait for the cluster and are called from step(). They return false if
  * the call was refused or its outcome is unknown. */

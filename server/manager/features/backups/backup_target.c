@@ -8,7 +8,16 @@
 #include "server/base/url.h"
 #include "server/system/program.h"
 
-enum step { STEP_COPY, STEP_SYNC, STEP_DIGEST, STEP_RENAME, STEP_LIST, STEP_REMOVE, STEP_COUNT };
+enum step {
+    STEP_COPY,
+    STEP_SYNC,
+    STEP_DIGEST,
+    STEP_RENAME,
+    STEP_LIST,
+    STEP_REMOVE,
+    STEP_MAKE,
+    STEP_COUNT
+};
 enum { STEP_ARGS = 5, ARGS_MAX = 16 };
 
 /* The arguments before the paths. ls marks non-regular files and quotes unusual names, so that
@@ -20,6 +29,7 @@ static const char *const directory_steps[STEP_COUNT][STEP_ARGS] = {
     [STEP_RENAME] = {"mv", "--force", "--no-target-directory", "--"},
     [STEP_LIST] = {"ls", "--indicator-style=file-type", "--quoting-style=c-maybe", "--"},
     [STEP_REMOVE] = {"rm", "--force", "--"},
+    [STEP_MAKE] = {"mkdir", "--mode=700", "--"},
 };
 
 /* A remote has no sync step. Without --ignore-times, rclone would mistake a damaged partial file
@@ -30,6 +40,7 @@ static const char *const rclone_steps[STEP_COUNT][STEP_ARGS] = {
     [STEP_RENAME] = {"moveto", "--ignore-times", "--"},
     [STEP_LIST] = {"lsf", "--files-only", "--"},
     [STEP_REMOVE] = {"deletefile", "--"},
+    [STEP_MAKE] = {"mkdir", "--"},
 };
 
 /* Few retries, because the caller retries by itself and must see a failure to report it. */
@@ -173,13 +184,50 @@ char *backup_target_put(const struct backup_target *target, const State__Backup 
     return problem;
 }
 
+char *backup_target_put_file(const struct backup_target *target, const char *directory,
+                             const char *name)
+{
+    struct backup_target local = *target;
+    State__Backup file = STATE__BACKUP__INIT;
+    scope(buffer_fini) struct buffer output = {0};
+    scope(text_free) char *path = mem_format("%s/%s", directory, name), *sha256 = NULL;
+    char *problem;
+
+    local.place = "/";
+    problem = run(&local, STEP_DIGEST, path, NULL, &output);
+    if (problem)
+        return problem;
+    file.directory = (char *)directory;
+    file.name = (char *)name;
+    file.sha256 = sha256 = mem_format("%.64s", buffer_text(&output));
+    return backup_target_put(target, &file);
+}
+
+char *backup_target_get(const struct backup_target *target, const char *name, const char *to)
+{
+    scope(text_free) char *from = path_of(target, name);
+
+    return run(target, STEP_COPY, from, to, NULL);
+}
+
+char *backup_target_make(const struct backup_target *target)
+{
+    return run(target, STEP_MAKE, target->place, NULL, NULL);
+}
+
 /* ---- pruning */
+
+char *backup_target_list(const struct backup_target *target, struct buffer *out)
+{
+    scope(text_free) char *path = path_of(target, "");
+
+    return run(target, STEP_LIST, path, NULL, out);
+}
 
 static char *list(const struct backup_target *target, struct backup_names *out)
 {
     scope(buffer_fini) struct buffer output = {0};
-    scope(text_free) char *path = path_of(target, "");
-    char *problem = run(target, STEP_LIST, path, NULL, &output);
+    char *problem = backup_target_list(target, &output);
     scope(text_free) char *lines = mem_string(buffer_text(&output));
 
     *out = (struct backup_names){.cluster = target->cluster};
@@ -188,7 +236,7 @@ static char *list(const struct backup_target *target, struct backup_names *out)
     return problem;
 }
 
-static char *remove_file(const struct backup_target *target, const char *name)
+char *backup_target_remove(const struct backup_target *target, const char *name)
 {
     scope(text_free) char *path = path_of(target, name);
 
@@ -207,12 +255,12 @@ char *backup_target_prune(const struct backup_target *target, const char *newest
                           newest);
     }
     while (!problem && complete->count > keep) {
-        problem = remove_file(target, complete->names[complete->count - 1]);
+        problem = backup_target_remove(target, complete->names[complete->count - 1]);
         if (!problem)
             name_list_drop(complete, complete->count - 1);
     }
     for (size_t i = 0; !problem && i < out->drafts.count; i++)
         if (strcmp(out->drafts.names[i], newest) < 0)
-            problem = remove_file(target, out->drafts.names[i]);
+            problem = backup_target_remove(target, out->drafts.names[i]);
     return problem;
 }

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 
 #include "proto/state.pb-c.h"
+#include "server/base/bytes.h"
 #include "server/manager/features/backups/backup_names.h"
 
 struct backup_target {
@@ -30,6 +31,21 @@ bool backup_target_is_remote(const char *place);
 /* Copy a local backup to the target. The copy gets its final name once it has been read back and
  * matches the backup's SHA-256. */
 char *backup_target_put(const struct backup_target *target, const State__Backup *backup);
+
+/* The same for any file of a local directory. */
+char *backup_target_put_file(const struct backup_target *target, const char *directory,
+                             const char *name);
+
+/* Copy a file of the target to the local path `to`. */
+char *backup_target_get(const struct backup_target *target, const char *name, const char *to);
+
+/* Create the target's directory, but not its parent. It may be an error if it exists. */
+char *backup_target_make(const struct backup_target *target);
+
+/* Append the names of the target's files, one on each line. */
+char *backup_target_list(const struct backup_target *target, struct buffer *out);
+
+char *backup_target_remove(const struct backup_target *target, const char *name);
 
 /* Remove all but `keep` of this cluster's backups, always keeping `newest` as one of them, and
  * remove partial files older than it. Fills *out with the remaining backups, or with none if the

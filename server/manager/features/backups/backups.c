@@ -61,36 +61,40 @@ static uint64_t needed_after(const struct backups *backups, const State__Backups
     return missed_ms <= started_ms ? missed_ms - 1 : started_ms;
 }
 
-/* The state is worth saving at once if this manager has just joined a young cluster, or if copies
- * have a new place. An older cluster would only lose its oldest backup to each new manager. */
-static bool is_needed_early(const struct backups *backups, const State__Backups *known)
+/* Return whether copies have a new place, which gets no backup from before it was set. Such a state
+ * could not find its data there. */
+static bool awaits_new_backup(const struct backups *backups, const State__Backups *known)
 {
-    const char *place = backups->plan.copy;
-    bool has_own = false, has_copy = false;
-
-    for (size_t i = 0; i < known->n_backups; i++) {
-        has_own |= text_equals(known->backups[i]->manager, backups->config.manager);
-        has_copy |= text_equals(place, known->backups[i]->copy);
-    }
-    if (!has_own && known->n_backups < backups->plan.keep)
-        return true;
-    return backups->maker.controller.is_leader && place && !has_copy &&
+    for (size_t i = 0; i < known->n_backups; i++)
+        if (text_equals(backups->plan.copy, known->backups[i]->copy))
+            return false;
+    return backups->config.is_set_up && backups->plan.copy &&
            known->last_made_ms < backups->started_ms;
+}
+
+/* An older cluster would only lose its oldest backup to each new manager. */
+static bool has_joined_young_cluster(const struct backups *backups, const State__Backups *known)
+{
+    for (size_t i = 0; i < known->n_backups; i++)
+        if (text_equals(known->backups[i]->manager, backups->config.manager))
+            return false;
+    return backups->config.is_set_up && known->n_backups < backups->plan.keep;
 }
 
 /* Returns BACKUP_NEVER if no backup is due on this manager. */
 static uint64_t due_now(const struct backups *backups, const State__Backups *known)
 {
+    const bool is_leader = backups->maker.controller.is_leader;
     const uint64_t now_ms = core_loop_wall_ms();
     const uint64_t due_ms =
         backup_plan_last(&backups->plan, needed_after(backups, known, now_ms), now_ms);
 
     if (due_ms != BACKUP_NEVER)
-        return backups->maker.controller.is_leader ? due_ms : BACKUP_NEVER;
-    return backups->config.is_set_up && now_ms > backups_done_until(known, now_ms) &&
-                   is_needed_early(backups, known)
-               ? now_ms
-               : BACKUP_NEVER;
+        return is_leader ? due_ms : BACKUP_NEVER;
+    if (has_joined_young_cluster(backups, known) ||
+        (is_leader && awaits_new_backup(backups, known)))
+        return now_ms > backups_done_until(known, now_ms) ? now_ms : BACKUP_NEVER;
+    return BACKUP_NEVER;
 }
 
 /* ---- taking backups */
@@ -253,6 +257,10 @@ static char *take_if_still_due(struct backups *backups)
     due_ms = due_now(backups, known);
     if (due_ms == BACKUP_NEVER)
         return NULL;
+    /* Off-site data needs that key even if this backup has another, so the backup must contain it.
+     * An earlier level refuses it. */
+    if (backups->plan.copy && backups->config.options->key && !*known->recovery_key)
+        (void)create_recovery_key(backups);
     problem = take_backup(backups, due_ms);
     return problem ? problem : resolve_pending(backups, known);
 }
@@ -370,6 +378,8 @@ static char *copier_step(struct backup_job *job, const State__Backups *known)
         return NULL;
     if (newest->uses_recovery_key && !known->is_key_exported)
         return refuse_unexported(known);
+    if (awaits_new_backup(backups, known))
+        return NULL;
     backups->copying_ms = newest->made_ms;
     problem = copy(backups, newest);
     backups->copying_ms = 0;

@@ -5,6 +5,7 @@
 #include "server/api/operation.h"
 #include "server/api/volumes/apply.h"
 #include "server/consensus/core/visibility.h"
+#include "server/manager/features/backups/off_site_plans.h"
 #include "server/manager/features/volumes/standby_scan.h"
 #include "server/system/log.h"
 
@@ -29,6 +30,8 @@ static const struct operation *operation_of(const ProtobufCMessage *request)
         return operation_named("MoveVolume");
     if (request->descriptor == &operator__restore_volume_request__descriptor)
         return operation_named("RestoreVolume");
+    if (request->descriptor == &operator__backup_volume_request__descriptor)
+        return operation_named("BackupVolume");
     return request->descriptor == advance_volume.request ? &advance_volume : &place_standby;
 }
 
@@ -65,6 +68,8 @@ static uint64_t volume_jobs_run(struct controller *controller)
         r = volume_scan(txn, controller->wall_ms, &commands);
     if (r == 0)
         r = standby_scan(txn, controller->wall_ms, jobs_of(controller)->scan_count++, &commands);
+    if (r == 0)
+        r = off_site_plans_scan(txn, &commands);
     if (r < 0)
         log_error("volume_jobs.failed error=\"%s\"", strerror(-r));
     for (size_t i = 0; i < commands.count; i++)

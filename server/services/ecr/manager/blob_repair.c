@@ -23,8 +23,8 @@ struct blob_repair {
     size_t passes, logged_failures;
 
     /* The current pass. */
-    struct blob_name *wanted; /* Sorted. */
-    size_t n_wanted, next, failures;
+    struct blob_names wanted;
+    size_t next, failures;
     const char *error; /* Of the last failure. */
     bool is_copying;
 };
@@ -39,24 +39,29 @@ static int compare_names(const void *a, const void *b)
     return strcmp(((const struct blob_name *)a)->text, ((const struct blob_name *)b)->text);
 }
 
-static int read_wanted(struct blob_repair *repair)
+int blob_names_read(struct txn *txn, struct blob_names *out)
 {
-    scope(txn_abort) struct txn *txn = NULL;
-    scope(scan_fini) struct scan scan = {0};
+    scope(scan_fini) struct scan scan =
+        scan_prefix(txn, &repository_image_table, key_text(STORED_PREFIX));
     State__RepositoryImage *image;
-    int r = read_stale(repair->controller.host.env, &txn);
 
-    repair->n_wanted = repair->next = repair->failures = 0;
-    if (r < 0)
-        return err_up(r);
-    scan = scan_prefix(txn, &repository_image_table, key_text(STORED_PREFIX));
+    out->n_names = 0;
     while (scan_next(&scan, &image))
         for (size_t i = 0; i < image->n_blobs;
              i++) /* A key starts with the repository and a NUL. */
-            ADD(repair, wanted, blob_name_of((const char *)scan.key.at, image->blobs[i]));
-    if (repair->n_wanted > 0)
-        qsort(repair->wanted, repair->n_wanted, sizeof *repair->wanted, compare_names);
+            ADD(out, names, blob_name_of((const char *)scan.key.at, image->blobs[i]));
+    if (out->n_names > 0)
+        qsort(out->names, out->n_names, sizeof *out->names, compare_names);
     return err_up(scan.error);
+}
+
+static int read_wanted(struct blob_repair *repair)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    int r = read_stale(repair->controller.host.env, &txn);
+
+    repair->next = repair->failures = 0;
+    return err_up(r < 0 ? r : blob_names_read(txn, &repair->wanted));
 }
 
 /* ---- copying */
@@ -68,7 +73,7 @@ static void request_part(struct blob_repair *repair, uint64_t source, uint64_t o
 {
     Operator__ReadBlobPart *request = (void *)message_new(&operator__read_blob_part__descriptor);
 
-    request->name = mem_string(repair->wanted[repair->next].text);
+    request->name = mem_string(repair->wanted.names[repair->next].text);
     SET(request, offset, offset);
     if (source != 0)
         SET(request, manager, source);
@@ -78,13 +83,13 @@ static void request_part(struct blob_repair *repair, uint64_t source, uint64_t o
 
 static void copy_next_blob(struct blob_repair *repair)
 {
-    for (; repair->next < repair->n_wanted; repair->next++) {
+    for (; repair->next < repair->wanted.n_names; repair->next++) {
         scope(blob_file_close) struct blob_file file = BLOB_FILE_CLOSED;
 
-        if (blob_open(repair->store, repair->wanted[repair->next].text, &file) < 0)
+        if (blob_open(repair->store, repair->wanted.names[repair->next].text, &file) < 0)
             break;
     }
-    repair->is_copying = repair->next < repair->n_wanted && !repair->controller.is_stopping;
+    repair->is_copying = repair->next < repair->wanted.n_names && !repair->controller.is_stopping;
     if (repair->is_copying) {
         request_part(repair, 0, 0);
         return;
@@ -158,10 +163,12 @@ static uint64_t blob_repair_run(struct controller *controller)
         return controller->now_ms + SWEEP_PAUSE_MS;
     }
     if (sweeps)
-        blob_store_sweep(repair->store, repair->wanted, repair->n_wanted, controller->wall_ms);
+        blob_store_sweep(repair->store, repair->wanted.names, repair->wanted.n_names,
+                         controller->wall_ms);
     repair->passes++;
     copy_next_blob(repair);
-    return controller->now_ms + PASS_PAUSE_MS + repair->n_wanted; /* This bounds the CPU time. */
+    return controller->now_ms + PASS_PAUSE_MS +
+           repair->wanted.n_names; /* This bounds the CPU time. */
 }
 
 /* The response to a request that is under way is dropped. */
@@ -172,7 +179,7 @@ static void blob_repair_stop(struct controller *controller)
 
 static void blob_repair_free(struct controller *controller)
 {
-    free(repair_of(controller)->wanted);
+    free(repair_of(controller)->wanted.names);
     free(repair_of(controller));
 }
 

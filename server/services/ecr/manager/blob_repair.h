@@ -11,3 +11,11 @@ struct blob_store;
 
 /* Borrows `store` for the controller's lifetime. */
 struct controller *blob_repair_new(const struct blob_store *store);
+
+struct blob_names {
+    struct blob_name *names; /* Sorted. */
+    size_t n_names;
+};
+
+/* Replace *out with the blobs of all stored images. The caller frees its array. */
+int blob_names_read(struct txn *txn, struct blob_names *out);

@@ -19,7 +19,6 @@
 #include "storage/files/file.h"
 
 #define HEX_DIGITS     "0123456789abcdef"
-#define SEALED         ".sealed"
 #define DRAFT          ".part"
 #define RESERVED_BYTES (UINT64_C(2) << 30)
 
@@ -66,7 +65,7 @@ void blob_store_free(struct blob_store *store)
 
 static char *path_of(const struct blob_store *store, const char *name, bool is_sealed)
 {
-    return mem_format("%s/%s%s", store->dir, name, is_sealed ? SEALED : "");
+    return mem_format("%s/%s%s", store->dir, name, is_sealed ? BLOB_SEALED_SUFFIX : "");
 }
 
 static int open_file(const struct blob_store *store, const char *path, int flags, const char *name,
@@ -214,7 +213,7 @@ const char *blob_write(const struct blob_store *store, const struct blob_part *p
 static bool parse_file_name(const char *text, struct blob_name *out, bool *out_is_sealed)
 {
     snprintf(out->text, sizeof out->text, "%.*s", BLOB_NAME_CHARS, text);
-    *out_is_sealed = strcmp(text + strlen(out->text), SEALED) == 0;
+    *out_is_sealed = strcmp(text + strlen(out->text), BLOB_SEALED_SUFFIX) == 0;
     return blob_name_is_valid(out->text) && (*out_is_sealed || !text[BLOB_NAME_CHARS]);
 }
 
@@ -252,7 +251,7 @@ void blob_store_convert(const struct blob_store *store)
         struct blob_name name;
         bool is_sealed;
 
-        if ((strstr(file, SEALED) != NULL) == store->keys.encrypts)
+        if ((strstr(file, BLOB_SEALED_SUFFIX) != NULL) == store->keys.encrypts)
             continue;
         if (parse_file_name(file, &name, &is_sealed))
             error = copy_blob(store, name.text);

@@ -13,6 +13,8 @@
 #include "server/encryption/file_keys.h"
 #include "server/services/ecr/manager/blob_file.h"
 
+#define BLOB_SEALED_SUFFIX ".sealed"
+
 struct blob_store {
     char *dir;
     struct file_keys keys;

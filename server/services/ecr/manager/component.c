@@ -2,6 +2,7 @@
 
 #include "server/base/text.h"
 #include "server/model/doctor/findings.h"
+#include "server/services/ecr/manager/blob_off_site.h"
 #include "server/services/ecr/manager/blob_queries.h"
 #include "server/services/ecr/manager/blob_repair.h"
 #include "server/services/ecr/manager/blob_store.h"
@@ -78,6 +79,7 @@ static char *start_blobs(struct component_start *start)
     start->state = blob_store_new(start->options->dir, *start->file_keys);
     blob_store_convert(start->state);
     runner_add(start->runner, blob_repair_new(start->state));
+    runner_add(start->runner, blob_off_site_new(start->state, start->self->name));
     return NULL;
 }
 

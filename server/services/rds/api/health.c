@@ -1,3 +1,4 @@
+#include "server/model/task/repository.h"
 #include "server/services/rds/api/health.h"
 
 #include "server/api/operator/services/condition.h"
@@ -126,15 +127,17 @@ static int inspect_instance(struct txn *txn, const Database__Instance *instance,
 }
 
 /* *out_ms is untouched if the instance has no automated snapshot. */
-static int find_newest_backup(struct txn *txn, const Database__Instance *instance, uint64_t *out_ms)
+static int find_newest_backup(struct txn *txn, const Database__Instance *instance, uint64_t *out_ms, bool *out_is_in_vault)
 {
     scope(text_free) char *prefix = mem_format("rds:%s-", instance->name);
     scope(scan_fini) struct scan scan = scan_prefix(txn, &db_snapshots.table, key_text(prefix));
     const Database__Snapshot *snapshot;
 
     while (scan_next(&scan, &snapshot))
-        if (!snapshot->is_deleted && text_equals(snapshot->id, instance->newest_backup))
+        if (!snapshot->is_deleted && text_equals(snapshot->id, instance->newest_backup)) {
             *out_ms = snapshot->created_ms;
+            *out_is_in_vault = repository_is_vault(snapshot->backup->repository);
+        }
     return err_up(scan.error);
 }
 
@@ -150,8 +153,13 @@ static int inspect_snapshots(const struct render *render, const Database__Instan
                    "--db-instance-identifier %s --backup-retention-period 7 --apply-immediately`.",
                    instance->name);
     const struct finding_kind off = {SEVERITY_RISK, "backup", enable};
+    static const struct finding_kind on_site = {
+        SEVERITY_RISK, "backup",
+        "Name an off-site place with the setting backup-copy (docs/guides/recovery.md). The next "
+        "automated snapshot then goes there."};
     uint64_t newest_ms = 0;
-    int r = find_newest_backup(render->txn, instance, &newest_ms);
+    bool is_in_vault = false;
+    int r = find_newest_backup(render->txn, instance, &newest_ms, &is_in_vault);
 
     if (r < 0)
         return err_up(r);
@@ -162,6 +170,9 @@ static int inspect_snapshots(const struct render *render, const Database__Instan
     else if (render->now_ms > newest_ms + DATA_BACKUP_DAYS_MAX * DB_DAY_MS)
         inspection_add(inspection, &late, subject, "its newest automated snapshot is %.0f days old",
                        (double)(render->now_ms - newest_ms) / DB_DAY_MS);
+    else if (is_in_vault)
+        inspection_add_production(inspection, &on_site, subject,
+                                  "its backups are only on the managers' machines");
     return 0;
 }
 

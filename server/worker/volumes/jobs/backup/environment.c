@@ -38,7 +38,7 @@ static const char *const inherited[] = {
     "PATH",        "HOME",     "SSH_AUTH_SOCK", "SSL_CERT_FILE", "SSL_CERT_DIR", "HTTP_PROXY",
     "HTTPS_PROXY", "NO_PROXY", "http_proxy",    "https_proxy",   "no_proxy",     NULL};
 
-static void add(struct environment *environment, const char *name, const char *value)
+void environment_add(struct environment *environment, const char *name, const char *value)
 {
     environment->variables =
         mem_resize(environment->variables, environment->count + 2, sizeof(char *));
@@ -82,7 +82,7 @@ static char *add_object(struct environment *environment, const char *secret)
                               is_name(name) ? name : "a name that is not in capitals");
         if (!json_is_string(value))
             return mem_format("%.64s in the secret must be a string", name);
-        add(environment, name, json_string_value(value));
+        environment_add(environment, name, json_string_value(value));
     }
     if (json_string_length(json_object_get(object, PASSWORD)) == 0)
         return mem_string("the secret is a JSON object, and must have " PASSWORD);
@@ -100,15 +100,15 @@ char *environment_init(struct environment *environment, const char *repository, 
     if (is_object(secret))
         problem = add_object(environment, secret);
     else
-        add(environment, PASSWORD, secret);
+        environment_add(environment, PASSWORD, secret);
     environment->secret_count = environment->count;
-    add(environment, "RESTIC_REPOSITORY", repository);
-    add(environment, "TMPDIR", temporary_dir);
+    environment_add(environment, "RESTIC_REPOSITORY", repository);
+    environment_add(environment, "TMPDIR", temporary_dir);
     for (const char *const *name = inherited; *name; name++) {
         const char *value = getenv(*name);
 
         if (value)
-            add(environment, *name, value);
+            environment_add(environment, *name, value);
     }
     return problem;
 }

@@ -20,6 +20,9 @@ char *environment_init(struct environment *environment, const char *repository, 
                        const char *temporary_dir);
 void environment_fini(struct environment *environment);
 
+/* Copies both strings. */
+void environment_add(struct environment *environment, const char *name, const char *value);
+
 /* Return a copy of `text` with the secret's values and the credentials of URLs hidden. The caller
  * frees the result. */
 char *environment_hide(const struct environment *environment, const char *text);

@@ -3,6 +3,7 @@
  */
 #include "server/worker/volumes/jobs/backup/restic.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -54,7 +55,14 @@ char *restic_init_at(struct restic *restic, const struct step *step, const char 
         return mem_string("the worker has no proxy to the managers' API: see its log");
     if (repository_is_vault(repository))
         repository = url = vault_url(step, repository);
-    return environment_init(&restic->environment, repository, order->secret_value, step->job_path);
+    if (*order->off_site_directory && access(order->off_site_directory, F_OK) < 0)
+        return mem_format("cannot reach %s, the place of backup-copy (%s): mount it on this worker",
+                          order->off_site_directory, strerror(errno));
+    problem =
+        environment_init(&restic->environment, repository, order->secret_value, step->job_path);
+    if (*order->rclone_config)
+        environment_add(&restic->environment, "RCLONE_CONFIG", order->rclone_config);
+    return problem;
 }
 
 char *restic_init(struct restic *restic, const struct step *step)
