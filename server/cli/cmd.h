@@ -57,6 +57,8 @@ int recovery_key_main(int argc, char **argv);
 /* `cais restore FILE DIR`: create a manager's directory from a backup. */
 int settings_main(int argc, char **argv);
 int restore_main(int argc, char **argv);
+/* `cais restore data`: restore the volumes and DB instances of removed workers. */
+int restore_data_main(int argc, char **argv);
 
 /* `cais cost`: what services reserve and use; `cais cost prices`: the hourly prices. */
 int cost_main(int argc, char **argv);

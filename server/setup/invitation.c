@@ -24,10 +24,7 @@ enum {
     TOKEN_JOINS_LEVEL = 5,
 };
 
-/* Call an operator action on the local manager. Takes ownership of `request`. Return the response,
- * or NULL with an error message in *out_problem; the caller frees either. */
-static json_t *call_manager(const char *dir, const char *action, json_t *request,
-                            char **out_problem)
+json_t *setup_call_manager(const char *dir, const char *action, json_t *request, char **out_problem)
 {
     struct client_response response = {0};
     int r = client_operator(dir, action, request, REQUEST_TIMEOUT_MS, &response);
@@ -61,7 +58,7 @@ char *invitation_token(const char *dir, const char *role, char out[TOKEN_TEXT])
     if (counts_joins(dir))
         json_object_set_new(request, "maxJoins",
                             json_integer(strcmp(role, "manager") ? WORKER_JOINS : MANAGER_JOINS));
-    response = call_manager(dir, "CreateToken", request, &problem);
+    response = setup_call_manager(dir, "CreateToken", request, &problem);
     snprintf(out, TOKEN_TEXT, "%s",
              reply_text(response, "token") ? reply_text(response, "token") : "");
     return problem;
@@ -77,7 +74,7 @@ static void withdraw_file(const char *dir, const char *role)
 
     if (file_read_text(path, text, sizeof text) > 0 && token_parse(token_trim(text), &token) == 0) {
         id = mem_format("%08x", token.id);
-        json_decref(call_manager(dir, "RevokeToken", json_pack("{s:s}", "id", id), &problem));
+        json_decref(setup_call_manager(dir, "RevokeToken", json_pack("{s:s}", "id", id), &problem));
     }
     unlink(path);
 }
@@ -114,7 +111,7 @@ static void print_command(const struct config_file *file, const char *role, cons
 static size_t count_managers(const char *dir)
 {
     scope(text_free) char *problem = NULL;
-    json_t *response = call_manager(dir, "ListManagers", json_object(), &problem);
+    json_t *response = setup_call_manager(dir, "ListManagers", json_object(), &problem);
     size_t count = json_array_size(json_object_get(response, "managers"));
 
     json_decref(response);
@@ -124,7 +121,7 @@ static size_t count_managers(const char *dir)
 static bool needs_key_export(const char *dir)
 {
     scope(text_free) char *problem = NULL;
-    json_auto_t *response = call_manager(dir, "ListBackups", json_object(), &problem);
+    json_auto_t *response = setup_call_manager(dir, "ListBackups", json_object(), &problem);
 
     return json_is_false(json_object_get(response, "isRecoveryKeyExported"));
 }

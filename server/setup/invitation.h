@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include <jansson.h>
+
 #include <stdbool.h>
 
 #include "server/net/tls/join_token.h"
@@ -20,3 +22,8 @@ void invitation_withdraw_files(const char *dir, bool are_due);
 
 /* Print the next steps for the manager configured by `file`. */
 void invitation_print(const struct config_file *file);
+
+/* Call an operator action on the local manager. Takes ownership of `request`. Return the response,
+ * or NULL with an error message in *out_problem; the caller frees either. */
+json_t *setup_call_manager(const char *dir, const char *action, json_t *request,
+                           char **out_problem);

@@ -164,6 +164,12 @@ static const struct flag own_manager_flags[] = {
      .set = parse_join},
     {"zone", "ZONE", "the node's availability zone [this machine's name]", .letter = 'z'},
     {"dir", "DIR", "state directory [/var/lib/cais/manager]", .letter = 'd'},
+    {"restore", "PLACE",
+     "after the loss of all machines: start from the newest backup in this place, or from this "
+     "backup, and remove its workers",
+     FLAG_FIELD(struct setup_request, restore)},
+    {"recovery-key", "FILE", "the key of that backup",
+     FLAG_FIELD(struct setup_request, recovery_key)},
     {0},
 };
 
@@ -237,6 +243,10 @@ void setup_request_parse(enum token_role role, int argc, char **argv, struct set
     syntax.flags = flags;
     out->arguments = flags_parse_settings(&syntax, "/dev/null", argc, argv, out);
     free(flags);
+    if (out->restore ? out->join != NULL : out->recovery_key != NULL)
+        exit(cli_misused(argv[0], out->restore
+                                      ? "--restore and --join: only one of them may be given"
+                                      : "--recovery-key requires --restore"));
     set_file_paths(out);
 }
 

@@ -23,8 +23,9 @@ struct setup_request {
     char *file; /* Path of the settings file. */
     char *token_file; /* Path of the file that holds the token while the node joins. */
 
-    const char *join;       /* Managers only; a worker's --join becomes its `managers` setting. */
-    char token[TOKEN_TEXT]; /* A token that matches `role`, or "". */
+    const char *join; /* Managers only; a worker's --join becomes its `managers` setting. */
+    const char *restore, *recovery_key; /* Managers only, or NULL. */
+    char token[TOKEN_TEXT];             /* A token that matches `role`, or "". */
     bool force, plain, no_balancer, json;
     int64_t wait_s; /* 0 if not given. */
 

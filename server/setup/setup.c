@@ -23,6 +23,7 @@
 #include "server/setup/join_wait.h"
 #include "server/setup/plan.h"
 #include "server/setup/preflight.h"
+#include "server/setup/restore_site.h"
 #include "server/setup/service.h"
 #include "server/system/settings.h"
 #include "server/worker/runtime/tree.h"
@@ -420,6 +421,8 @@ static int execute_plan(struct setup *setup)
     if (problem)
         return fail(setup, problem);
     problem = finalize(setup);
+    if (!problem && setup->request.restore)
+        problem = restore_site_remove_workers(&setup->request, plan->dir);
     if (!problem)
         print_summary(setup, "is a member");
     if (!problem && plan->is_new && setup->request.role == TOKEN_WORKER)
@@ -456,6 +459,8 @@ static int set_up(enum token_role role, int argc, char **argv)
     problem = lock(&lock_fd);
     if (!problem)
         problem = node_service_init(&setup.service, &setup.request);
+    if (!problem && setup.request.restore)
+        problem = restore_site_state(&setup.request);
     if (!problem)
         problem = setup_plan_init(&setup.plan, &setup.request);
     if (!problem)

@@ -318,8 +318,9 @@ class TestReplace:
     def test_a_restore_onto_a_new_machine(self, site):
         a, e = site.machines["a"], site.machines["e"]
         shell(a, "cais recovery-key /run/key && cais backup /run/backup")
-        shutil.copy(a.file("/run/backup"), e.file("/var/lib/monday.backup"))
-        shutil.copy(a.file("/run/key"), e.file("/var/lib/recovery.key"))
+        e.run("sh", "-c", "mount -t tmpfs none /mnt && mkdir -p /mnt/nas/cais /mnt/key")
+        shutil.copy(a.file("/run/backup"), e.file("/mnt/nas/cais/cais-0-20270101T000000Z-a.backup"))
+        shutil.copy(a.file("/run/key"), e.file("/mnt/key/recovery.key"))
         for name in "abd":
             site.machines[name].power_off()
         assert not e.file("/var/lib/cais").exists()

@@ -306,7 +306,7 @@ static void print_next_steps(const char *dir, const struct zones *zones)
     puts("Do not restart any manager from before the restore.");
 }
 
-int restore_main(int argc, char **argv)
+static int restore_state_main(int argc, char **argv)
 {
     const char *names[2]; /* FILE and DIR. */
     const char *recovery_key = NULL;
@@ -330,11 +330,11 @@ int restore_main(int argc, char **argv)
         .min = 2,
         .max = 2,
         .missing_errors = missing_errors,
-        .doc =
-            "Verify a backup and create a manager's directory from it. DIR must not already "
-            "contain a manager's state, and contains none after a failure. Then start a manager "
-            "there with --bootstrap. The cluster's settings are restored, except those that "
-            "name other servers, any-key, capacity-command and flags that only some managers had."};
+        .doc = "Verify a backup and create a manager's directory from it. DIR must not already "
+               "contain a manager's state, and contains none after a failure. Then start a manager "
+               "there with --bootstrap. The cluster's settings are restored, except those that "
+               "name other servers, any-key, capacity-command and flags that only some managers "
+               "had. See also `cais restore data`."};
     scope(disk_secret_fini) struct buffer secret = {0};
     scope(zones_fini) struct zones zones = {0};
     struct backup_report report = {0};
@@ -365,4 +365,15 @@ int restore_main(int argc, char **argv)
     }
     backup_report_fini(&report);
     return r == 0 ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* With a second name, "data" is a backup's file. */
+int restore_main(int argc, char **argv)
+{
+    static char data_name[] = "cais restore data";
+
+    if (argc < 2 || !text_equals(argv[1], "data") || (argc > 2 && *argv[2] != '-'))
+        return restore_state_main(argc, argv);
+    argv[1] = data_name;
+    return restore_data_main(argc - 1, argv + 1);
 }

@@ -113,6 +113,14 @@ int db_record_uploads(struct apply *a, const State__Worker *worker, const Volume
 int db_record_recovery(struct apply *a, Database__Instance *instance,
                        const Database__AdvanceInstance *advance);
 
+/* ---- apply_rebuild.c */
+
+/* Start to restore an instance that has lost its data, under its own name. This writes it. */
+int db_start_rebuild(struct apply *a, Database__Instance *instance,
+                     const Rds__RestoreDBInstanceToPointInTimeRequest *request);
+/* Enter CREATE, once its old parts are removed. */
+int db_continue_rebuild(struct apply *a, Database__Instance *instance);
+
 /* ---- apply_groups.c */
 
 command_applier db_create_subnet_group, db_modify_subnet_group, db_create_parameter_group,

@@ -260,6 +260,8 @@ static int handle_ready(struct apply *a, Database__Instance *instance)
         return err_up(db_enter_phase(a, instance, DB_PHASE(SERVE)));
     if (instance->phase == DB_PHASE(ERASE))
         return err_up(db_enter_phase(a, instance, DB_PHASE(REMOVE)));
+    if (instance->phase == DB_PHASE(REMOVE))
+        return err_up(db_continue_rebuild(a, instance));
     text_set(&instance->transition, "");
     text_set(&instance->problem, "");
     instance->problem_count = 0;
@@ -276,7 +278,8 @@ int db_advance_instance(struct apply *a, const void *message)
         return out_up(r);
     if (!text_equals(advance->id, instance->id) || advance->generation != instance->generation)
         return refuse_state(a, "The DB instance has changed.");
-    if (advance->event == DB_EVENT(READY) && instance->phase == DB_PHASE(REMOVE))
+    if (advance->event == DB_EVENT(READY) && instance->phase == DB_PHASE(REMOVE) &&
+        !instance->restored)
         return out_up(remove_instance(a, instance));
     if (advance->event == DB_EVENT(READY)) {
         r = handle_ready(a, instance);

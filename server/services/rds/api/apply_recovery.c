@@ -6,9 +6,11 @@
 
 #include "server/base/text.h"
 #include "server/migrations/state/agent_version.h"
+#include "server/migrations/state/levels.h"
 #include "server/services/rds/api/apply.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/engines.h"
+#include "server/services/rds/api/lost_data.h"
 #include "server/services/rds/api/parts.h"
 
 #define refuse_time(a, ...)    db_refuse((a), "InvalidRestoreFault", __VA_ARGS__)
@@ -180,10 +182,16 @@ int db_restore_to_time(struct apply *a, const void *message)
     const Rds__RestoreDBInstanceToPointInTimeRequest *request = message;
     const char *name = request->source_db_instance_identifier;
     scope(db_history_fini) struct db_history history = {0};
+    bool rebuilds = false;
     int r = db_history_read(a->txn, request, &history);
 
+    if (r == 0 && history.instance && !apply_is_before(a, LEVEL_DEFAULT_BACKUPS) &&
+        strcasecmp(history.instance->name, request->target_db_instance_identifier) == 0)
+        r = db_has_lost_data(a->txn, history.instance, &rebuilds);
     if (r < 0)
         return err_up(r);
+    if (rebuilds)
+        return out_up(db_start_rebuild(a, history.instance, request));
     if (history.instance || history.snapshot)
         return out_up(restore_known(a, request, &history));
     if (name && *name)

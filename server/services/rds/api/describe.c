@@ -8,6 +8,7 @@
 #include "server/services/rds/api/api.h"
 #include "server/services/rds/api/archives.h"
 #include "server/services/rds/api/engines.h"
+#include "server/services/rds/api/lost_data.h"
 #include "server/services/rds/api/parts.h"
 
 #define NEW(type) ((void *)message_new(&rds__##type##__descriptor))
@@ -197,6 +198,8 @@ static int add_infos(struct txn *txn, const Database__Instance *instance,
     scope(text_free) char *cluster_flag = text_equals(instance->cluster, "default")
                                               ? mem_string("")
                                               : mem_format("--cluster %s ", instance->cluster);
+    bool is_lost;
+    int r;
 
     add_info(out, "engine", true,
              mem_format("The image is %s (%s%s). Its log: cais logs %s%s", instance->image,
@@ -230,7 +233,12 @@ static int add_infos(struct txn *txn, const Database__Instance *instance,
         return 0;
     if (parts->stop_reason)
         add_info(out, "task", false, mem_string(parts->stop_reason));
-    return err_up(table_service_events(txn, parts->service->seq, add_event, out));
+    r = db_has_lost_data(txn, instance, &is_lost);
+    if (is_lost)
+        add_info(out, "lost", false,
+                 mem_string("The workers that had its data were removed. `cais restore data` "
+                            "restores it from its automated backups."));
+    return err_up(r < 0 ? r : table_service_events(txn, parts->service->seq, add_event, out));
 }
 
 /* ---- instances */

@@ -1,5 +1,5 @@
-#include "server/model/task/repository.h"
 #include "server/services/rds/api/health.h"
+#include "server/model/task/repository.h"
 
 #include "server/api/operator/services/condition.h"
 #include "server/api/render.h"
@@ -127,7 +127,8 @@ static int inspect_instance(struct txn *txn, const Database__Instance *instance,
 }
 
 /* *out_ms is untouched if the instance has no automated snapshot. */
-static int find_newest_backup(struct txn *txn, const Database__Instance *instance, uint64_t *out_ms, bool *out_is_in_vault)
+static int find_newest_backup(struct txn *txn, const Database__Instance *instance, uint64_t *out_ms,
+                              bool *out_is_in_vault)
 {
     scope(text_free) char *prefix = mem_format("rds:%s-", instance->name);
     scope(scan_fini) struct scan scan = scan_prefix(txn, &db_snapshots.table, key_text(prefix));

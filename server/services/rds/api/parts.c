@@ -191,7 +191,7 @@ int db_service_instance(struct txn *txn, const State__Service *service, Database
 const char *db_status(const Database__Instance *instance, const struct db_parts *parts)
 {
     if (instance->phase > DB_PHASE(SERVE))
-        return "deleting";
+        return instance->restored ? "creating" : "deleting";
     if (db_is_available(instance, parts))
         return "available";
     if (!parts->is_healthy &&

@@ -1,6 +1,6 @@
 /*
- * Where new snapshots and archives go: to the setting rds-backups, or else to the off-site place, or else to the vault
- * (docs/dev/rds.md#the-vault).
+ * Where new snapshots and archives go: to the setting rds-backups, or else to the off-site place,
+ * or else to the vault (docs/dev/rds.md#the-vault).
  */
 #pragma once
 

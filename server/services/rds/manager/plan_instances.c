@@ -161,6 +161,8 @@ static int delete_name(struct subject *s)
 {
     scope(text_free) char *id = NULL;
 
+    if (s->instance->restored) /* It is being rebuilt. */
+        return 0;
     if (owns_name(s)) {
         id = discovery_id(DISCOVERY_SERVICE, s->registry->seq);
         return DB_REQUEST(s->plan, discovery__delete_service, "{ss}", "Id", id);
@@ -366,8 +368,9 @@ static int restore_volume(struct subject *s)
         return err_up(r);
     r = DB_REQUEST(s->plan, operator__restore_volume, "{ss ss ss ss* sb s{ss ss}}", "cluster",
                    instance->cluster, "name", s->volume->name, "worker", s->parts.worker->id,
-                   "snapshot", instance->recovery ? NULL : instance->restored->id, "replace", true,
-                   "plan", "repository", repository, "secret", db_secret_of(s->plan, repository));
+                   "snapshot", *instance->restored->id ? instance->restored->id : NULL, "replace",
+                   true, "plan", "repository", repository, "secret",
+                   db_secret_of(s->plan, repository));
     if (r == DB_PLANNED && instance->recovery)
         db_restore_from_archive(instance->recovery,
                                 (void *)s->plan->steps[s->plan->count - 1].request);
