@@ -12,6 +12,7 @@
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/ecs/render_shared.h"
 #include "server/api/ecs/service/cleared_fields.h"
+#include "server/api/elbv2/group/local_targets.h"
 #include "server/api/iam/api.h"
 #include "server/api/iam/unsupported.h"
 #include "server/api/redact.h"
@@ -209,7 +210,8 @@ static void parse(void *context)
         request_check->problem =
             unsupported_policy_problem(exchange->operation, request_check->request);
     if (!request_check->problem && request_check->request && !exchange->api->config.lab_panel)
-        request_check->problem = foreign_group_problem(request_check->request);
+        request_check->problem = foreign_group_problem(request_check->request)
+                                     ?: local_target_problem(request_check->request);
     if (request_check->request &&
         request_check->request->descriptor == &ecs__register_task_definition_request__descriptor)
         empty_lists_record((Ecs__RegisterTaskDefinitionRequest *)request_check->request);
