@@ -321,6 +321,10 @@ const struct flag manager_flags[] = {
      "encrypt tasks' traffic between machines: on; off, except across routers; or when-ready, "
      "which becomes on once all workers have tried their tunnels [on]",
      FIELD(task_encryption)},
+    {"unchecked-roles", "NAMES",
+     "roles, separated by spaces, or *: ECS and CodeDeploy ignore their trust policies, and their "
+     "tasks get any of a worker's own secrets; an upgrade may set this [none]",
+     FIELD(unchecked_roles)},
     {"capacity-command", "COMMAND",
      "adds and removes machines for capacity providers with managed scaling; it gets the arguments "
      "`grow CLUSTER POOL COUNT` or `remove CLUSTER POOL WORKER` [none]",

@@ -118,6 +118,7 @@ struct manager_options {
         const char *fallback_file_system, *encryption;
     } rds;
     const char *task_encryption; /* Only validated here, like `rds`. */
+    const char *unchecked_roles; /* Read from the tables (iam/service_role.h). */
     unsigned manager_lost_ms;
     int64_t certificate_life_s;
 };

@@ -510,7 +510,8 @@ static inline void init_variables(void)
         "trust",
         "{'Effect':'Allow','Action':['sts:AssumeRole','sts:TagSession'],'Principal':{'AWS':'"
         "000000000000',"
-        "'Service':['ecs-tasks.amazonaws.com','fis.amazonaws.com','scheduler.amazonaws.com']}}");
+        "'Service':['ecs-tasks.amazonaws.com','fis.amazonaws.com','scheduler.amazonaws.com',"
+        "'ecs.amazonaws.com','codedeploy.amazonaws.com']}}");
 }
 
 /* Open an empty cluster, and create eve. */

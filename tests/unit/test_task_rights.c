@@ -4,6 +4,7 @@
 #include "server/api/operator/doctor/upgrade.h"
 #include "server/api/redact.h"
 #include "server/base/text.h"
+#include "server/manager/dispatch/secrets.h"
 #include "tests/unit/access_world.h"
 
 #define DENY(action) ALLOW_ALL ",{'Effect':'Deny','Resource':'*','Action':'" action "'}"
@@ -267,6 +268,9 @@ TEST(a_command_in_a_task_needs_the_rights_of_the_task)
     "','primary_container':{'image':'i'}}"
 #define CHANGE_GROUP(members)                                                                      \
     "{'application_name':'shop','current_deployment_group_name':'one'," members "}"
+#define WITH_DISK(role)                                                                            \
+    "{'service_name':'disk','task_definition':'disk','desired_count':0,'volume_configurations':[{" \
+    "'name':'data','managed_ebs_volume':{'size_in_gib':1,'role_arn':'" role "'}}]}"
 #define DEPLOY "{" DEPLOYMENT_GROUP "," REVISION "}"
 
 static void open_shifting(void)
@@ -276,6 +280,8 @@ static void open_shifting(void)
 
     open_access();
     add_fixture(&green);
+    call_ok_as(&administrator, "ecs:RegisterTaskDefinition",
+               "{'family':'disk'," MOUNTS("'configured_at_launch':true") "}");
     call_ok_as(&administrator, "codedeploy:StopDeployment",
                "{'deployment_id':'$deployment','auto_rollback_enabled':true}");
     call_ok_as(&administrator, "codedeploy:UpdateDeploymentGroup",
@@ -292,7 +298,70 @@ static const struct {
     {"ecs:CreateExpressGatewayService", NEW_EXPRESS("fetch"),
      "elasticloadbalancing:CreateTargetGroup",
      MANAGED("fetch", "service-role/AmazonECSInfrastructureRoleforExpressGatewayServices")},
+    {"ecs:CreateService", WITH_DISK("fetch"), "ec2:CreateVolume",
+     MANAGED("fetch", "service-role/AmazonECSInfrastructureRolePolicyForVolumes")},
 };
+
+/* `members` are those of the only statement, besides its effect and action. */
+static void role_trusts_only(const char *role, const char *members)
+{
+    scope(text_free) char *statement =
+        mem_format("{'Effect':'Allow','Action':'sts:AssumeRole',%s}", members);
+    scope(text_free) char *request =
+        mem_format("{'role_name':'%s','policy_document':'$narrow'}", role);
+
+    set_document("narrow", statement);
+    call_ok_as(&administrator, "iam:UpdateAssumeRolePolicy", request);
+}
+
+#define ONLY_EC2 "'Principal':{'Service':'ec2.amazonaws.com'}"
+#define SERVICES_FOR(source)                                                                       \
+    "'Principal':{'Service':['ecs.amazonaws.com','codedeploy.amazonaws.com']},"                    \
+    "'Condition':{'ArnLike':{'aws:SourceArn':[" source "]}}"
+
+TEST(the_role_of_a_service_must_trust_it, .rows = ROWS(uses))
+{
+    open_shifting();
+    call_ok_as(&administrator, "iam:AttachRolePolicy", uses[_i].attachment);
+    role_trusts_only("fetch", ONLY_EC2);
+    refused_as(&administrator, uses[_i].operation, uses[_i].request, "Unable to assume role");
+    role_trusts_only("fetch", SERVICES_FOR("'arn:aws:*:*:111111111111:*'"));
+    refused_as(&administrator, uses[_i].operation, uses[_i].request, "Unable to assume role");
+    role_trusts_only("fetch",
+                     SERVICES_FOR("'" ARN "*','" AWS("codedeploy") "deploymentgroup:shop/one'"));
+    call_ok_as(&administrator, uses[_i].operation, uses[_i].request);
+    close_access();
+}
+
+TEST(the_role_of_an_express_service_is_evaluated_at_each_change)
+{
+    static const char update[] =
+        "{'service_arn':'" ARN "service/default/hello','cpu':'512','memory':'1024'}";
+    static const char deletion[] = "{'service_arn':'" ARN "service/default/hello'}";
+
+    open_access();
+    role_may("fetch", ALLOW_ALL);
+    call_ok_as(&administrator, "ecs:CreateExpressGatewayService", NEW_EXPRESS("fetch"));
+    role_may("fetch", DENY("elasticloadbalancing:*"));
+    refused_as(&administrator, "ecs:UpdateExpressGatewayService", update, "CreateTargetGroup");
+    refused_as(&administrator, "ecs:DeleteExpressGatewayService", deletion, "DeleteLoadBalancer");
+    role_may("fetch", ALLOW_ALL);
+    call_ok_as(&administrator, "ecs:UpdateExpressGatewayService", update);
+    call_ok_as(&administrator, "ecs:DeleteExpressGatewayService", deletion);
+    close_access();
+}
+
+TEST(a_role_that_tasks_may_not_assume_stands_in_for_nobody)
+{
+    open_access();
+    eve_may("{'Effect':'Allow','Resource':'*','Action':['ecs:*','iam:PassRole']}");
+    role_may("web", ALLOW_ALL);
+    define("volume", "'task_role_arn':'web'," SHARED);
+    expect("ecs:RunTask", "{'task_definition':'$revision'}", NULL, NULL);
+    role_trusts_only("web", ONLY_EC2);
+    expect("ecs:RunTask", "{'task_definition':'$revision'}", "cais:MountVolume", "data");
+    close_access();
+}
 
 TEST(the_role_of_a_service_needs_its_managed_policy, .rows = ROWS(uses))
 {
@@ -370,6 +439,53 @@ TEST(the_doctor_names_the_rights_that_level_5_evaluates)
     call_ok_as(&administrator, "ecs:UpdateService", "{'service':'new','desired_count':1}");
     refused_as(&administrator, "ecs:UpdateService", "{'service':'new','force_new_deployment':true}",
                "ModifyRule");
+    close_access();
+}
+
+/* Return whether the leader would let a task of the family's first revision start. */
+static bool may_start(const char *family)
+{
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    scope(settings_record_free) State__Settings *settings = NULL;
+    scope(txn_abort) struct txn *txn = NULL;
+    scope(text_free) char *error = NULL;
+    struct secrets_wanted wanted;
+
+    ck_assert_int_eq(env_read(world.env, &txn), 0);
+    ck_assert_int_eq(table_settings(txn, &settings), 0);
+    ck_assert_int_eq(table_task_definition(txn, family, 1, &definition), 0);
+    wanted = (struct secrets_wanted){definition->spec, definition->spec->execution_role_arn};
+    ck_assert_int_eq(dispatch_check_role(txn, settings, &wanted, 1, &error), 0);
+    return !error;
+}
+
+TEST(an_upgrade_exempts_the_roles_without_which_tasks_would_not_start)
+{
+    scope(text_free) char *before = NULL, *after = NULL, *at_last = NULL;
+
+    world_level = 4;
+    open_access();
+    role_trusts_only("web", ONLY_EC2);
+    define("local", FETCH SECRET("only-on-a-worker"));
+    define("untrusted", "'execution_role_arn':'web'," IMAGE("i"));
+    before = upgrade_findings();
+    ck_assert_ptr_nonnull(strstr(before, "role web does not trust ecs-tasks.amazonaws.com"));
+
+    world_upgrade();
+    ck_assert(may_start("local") && may_start("untrusted"));
+    after = upgrade_findings();
+    ck_assert_msg(strstr(after, "are not checked: fetch web ") &&
+                      strstr(after, "role fetch lacks secretsmanager:GetSecretValue"),
+                  "%.2000s", after);
+    call_ok_as(&administrator, "iam:CreateRole",
+               "{'role_name':'fet','assume_role_policy_document':'$narrow'}");
+    define("later", "'execution_role_arn':'fet'," IMAGE("i"));
+    ck_assert(!may_start("later"));
+
+    call_ok_as(&administrator, "cais:UpdateSettings", "{'unset':['unchecked-roles']}");
+    ck_assert(!may_start("local") && !may_start("untrusted"));
+    at_last = upgrade_findings();
+    ck_assert_str_eq(at_last, "");
     close_access();
 }
 

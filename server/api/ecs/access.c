@@ -329,7 +329,8 @@ static int need_listener_rules(struct access *access)
         if (advanced && !(text_or(advanced->role_arn, NULL) &&
                           settings_are_before(access->settings, LEVEL_SERVICE_ROLES)))
             r = access_without_role(
-                access, (struct role_use){advanced->role_arn, access_listener_rules, advanced});
+                access,
+                (struct role_use){advanced->role_arn, access_listener_rules, .subject = advanced});
     }
     return err_up(r);
 }
@@ -347,7 +348,7 @@ static int pass_service_roles(struct access *access, const char *definition)
 
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         for (access_values(access, paths[i], &roles); *roles && r == 0; roles++)
-            r = access_pass_role(access, *roles, "ecs.amazonaws.com");
+            r = access_pass_role(access, *roles, ECS_PRINCIPAL);
     return err_up(r < 0 ? r : need_listener_rules(access));
 }
 

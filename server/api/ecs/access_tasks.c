@@ -11,14 +11,13 @@
 #include "server/api/ecs/definition/pin.h"
 #include "server/api/ecs/express/express.h"
 #include "server/api/ecs/express/infrastructure.h"
+#include "server/api/ecs/task/task_role.h"
 #include "server/api/ecs/task_rights.h"
 #include "server/api/state/tables.h"
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/model/arn/arn.h"
-
-#define TASKS "ecs-tasks.amazonaws.com"
 
 /* A family without a revision means its newest revision. If the definition exists, the caller frees
  * *out. */
@@ -80,10 +79,10 @@ static struct task_rights task_with(const State__TaskDefinition *definition,
 
 static int need_task(struct access *access, struct task_rights task)
 {
-    int r = access_pass_role(access, task.task_role, TASKS);
+    int r = access_pass_role(access, task.task_role, TASKS_PRINCIPAL);
 
     if (r == 0)
-        r = access_pass_role(access, task.execution_role, TASKS);
+        r = access_pass_role(access, task.execution_role, TASKS_PRINCIPAL);
     return err_up(r < 0 ? r : access_task_rights(access, task));
 }
 

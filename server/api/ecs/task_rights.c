@@ -97,8 +97,9 @@ int access_task_mount(struct access *access, const struct task_rights *task, use
         return 0;
     for (size_t i = 0; i < sizeof roles / sizeof *roles && !task->may_lose_roles; i++) {
         scope(text_free) char *error = NULL;
-        int r = service_role_evaluate(access->txn, access->settings, access->now_ms,
-                                      (struct role_use){roles[i], collect, subject}, &error);
+        int r = service_role_evaluate(
+            access->txn, access->settings, access->now_ms,
+            (struct role_use){roles[i], collect, subject, .service = TASKS_PRINCIPAL}, &error);
 
         if (r <= 0 && !error)
             return err_up(r);

@@ -2,8 +2,9 @@
 
 #include <string.h>
 
-#include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
+#include "server/api/operator/settings/stored.h"
+#include "server/api/state/apply_internal.h"
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
@@ -125,22 +126,96 @@ char *service_without_role_refusal(struct access *access)
     return error;
 }
 
+int service_role_is_unchecked(struct txn *txn, const struct principal *role, bool *out)
+{
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    const Operator__StoredSetting *setting;
+    int r = stored_settings_get(txn, &stored);
+
+    if (r < 0)
+        return err_up(r);
+    setting = stored_settings_find(stored, UNCHECKED_ROLES_SETTING);
+    *out = setting && text_equals(setting->value, "*");
+    /* A name may contain commas, so spaces separate them. */
+    for (const char *at = setting ? setting->value : ""; *at && !*out; at += strspn(at, " ")) {
+        const size_t len = strcspn(at, " ");
+
+        *out = len == strlen(role->record->name) && strncmp(at, role->record->name, len) == 0;
+        at += len;
+    }
+    return 0;
+}
+
+bool service_role_trusts(const State__Settings *settings, const struct principal *role,
+                         struct role_use use)
+{
+    scope(text_free) char *ecs =
+        mem_format("arn:aws:ecs:%s:%s:*", settings->region, settings->account);
+
+    return is_former_role(role->record) ||
+           role_trusts(settings, role->record, use.service, text_or(use.source_arn, ecs));
+}
+
+static int check_trust(struct txn *txn, const State__Settings *settings,
+                       const struct principal *role, struct role_use use, char **out_error)
+{
+    bool is_unchecked;
+    int r;
+
+    if (settings_are_before(settings, LEVEL_SERVICE_ROLES) ||
+        service_role_trusts(settings, role, use))
+        return 0;
+    r = service_role_is_unchecked(txn, role, &is_unchecked);
+    if (r == 0 && !is_unchecked)
+        *out_error = mem_format("Unable to assume role %s: its trust policy must allow "
+                                "sts:AssumeRole for the Service %s",
+                                role->arn, use.service);
+    return err_up(r);
+}
+
+int service_role_check(struct txn *txn, const State__Settings *settings, uint64_t now_ms,
+                       const struct principal *role, struct role_use use, char **out_error)
+{
+    struct access access = {.txn = txn, .settings = settings};
+    int r = check_trust(txn, settings, role, use, out_error);
+
+    if (r < 0 || *out_error || !use.collect)
+        return err_up(r);
+    if (now_ms)
+        access_put_time(&access, now_ms);
+    r = use.collect(&access, use.subject);
+    if (r == 0 && access.needs)
+        *out_error = service_role_refusal(role, &access);
+    access_fini(&access);
+    return err_up(r);
+}
+
 int service_role_evaluate(struct txn *txn, const State__Settings *settings, uint64_t now_ms,
                           struct role_use use, char **out_error)
 {
     scope(principal_free) struct principal *role = NULL;
-    struct access access = {.txn = txn, .settings = settings};
     int r = service_role_find(txn, settings, use.role, &role);
 
     if (r != 0)
         return r < 0 ? err_up(r) : r;
-    if (now_ms)
-        access_put_time(&access, now_ms);
-    r = use.collect(&access, use.subject);
+    return err_up(service_role_check(txn, settings, now_ms, role, use, out_error));
+}
+
+int service_role_require(struct apply *a, struct role_use use)
+{
+    scope(text_free) char *error = NULL;
+    const State__Settings *settings;
+    int r;
+
+    if (apply_is_before(a, LEVEL_SERVICE_ROLES))
+        return 0;
+    r = apply_settings(a, &settings);
     if (r == 0)
-        *out_error = service_role_refusal(role, &access);
-    access_fini(&access);
-    return err_up(r);
+        r = service_role_evaluate(a->txn, settings, a->now_ms, use, &error);
+    if (error)
+        return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
+                            "%s. " VERIFY_SERVICE_ROLE, error);
+    return r < 0 ? err_up(r) : 0;
 }
 
 int access_without_role(struct access *access, struct role_use use)

@@ -747,7 +747,7 @@ static void refuse_start(Worker__Assignment *assignment, const char *problem)
         assignment->aws_start = (void *)message_new(&worker__aws_start__descriptor);
     message_set_text(&assignment->aws_start->error, mem_string("ResourceInitializationError"));
     message_set_text(&assignment->aws_start->problem,
-                     mem_format("unable to fetch secrets or files: %s", problem));
+                     mem_format("unable to use the execution role: %s", problem));
 }
 
 /* Add the secrets for the tasks with this definition, most of which have the same role. */

@@ -160,18 +160,19 @@ int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
 int dispatch_check_role(struct txn *txn, const State__Settings *settings,
                         const struct secrets_wanted *wanted, uint64_t now_ms, char **out_error)
 {
-    const Ecs__RegisterTaskDefinitionRequest *spec = wanted->definition;
-    struct role_use use = {wanted->execution_role, access_task_values, spec};
-    int r;
+    const struct role_use use = {
+        .collect = access_task_values, .subject = wanted->definition, .service = TASKS_PRINCIPAL};
+    scope(principal_free) struct principal *role = NULL;
+    bool is_unchecked = true;
+    int r = settings_are_before(settings, LEVEL_TASK_RIGHTS)
+                ? 0
+                : dispatch_find_role(txn, settings, wanted, &role);
 
-    if (settings_are_before(settings, LEVEL_TASK_RIGHTS) ||
-        !(task_definition_uses_secrets(spec) || task_definition_uses_files(spec)))
-        return 0;
-    r = service_role_evaluate(txn, settings, now_ms, use, out_error);
-    use.role = spec->execution_role_arn;
-    if (r > 0) /* As in dispatch_find_role(). */
-        r = service_role_evaluate(txn, settings, now_ms, use, out_error);
-    return r < 0 ? err_up(r) : 0;
+    if (role)
+        r = service_role_is_unchecked(txn, role, &is_unchecked);
+    if (r == 0 && !is_unchecked)
+        r = service_role_check(txn, settings, now_ms, role, use, out_error);
+    return err_up(r);
 }
 
 bool dispatch_secrets_fit(const Ecs__RegisterTaskDefinitionRequest *definition,

@@ -29,8 +29,8 @@ int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
                          Worker__PullResponse *response);
 
 /* A worker prefers its own files (--secrets) to the managers' values and refusals, so a task must
- * not start at all if its execution role lacks the right to a secret or file. In that case set
- * *out_error, which the caller frees. */
+ * not start at all if its execution role lacks the right to a secret or file, or does not trust
+ * tasks. In that case set *out_error, which the caller frees. */
 int dispatch_check_role(struct txn *txn, const State__Settings *settings,
                         const struct secrets_wanted *wanted, uint64_t now_ms, char **out_error);
 

@@ -2,19 +2,31 @@
 
 #include <string.h>
 
+#include "proto/limits/settings.h"
 #include "server/api/ecs/api.h"
+#include "server/api/ecs/express/express.h"
+#include "server/api/ecs/express/infrastructure.h"
+#include "server/api/ecs/service/ebs.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/ecs/task_rights.h"
 #include "server/api/iam/names.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/operator/doctor/api.h"
+#include "server/api/operator/settings/stored.h"
 #include "server/api/text.h"
 #include "server/base/fnv.h"
 #include "server/base/text.h"
+#include "server/migrations/state/steps.h"
+#include "server/model/efs/efs_volume.h"
 #include "server/services/codedeploy/api/api.h"
 #include "server/services/codedeploy/api/tables.h"
 
-enum { PAIRS_MAX = 100000 }; /* Of a caller and a definition. Each evaluates policies. */
+enum {
+    PAIRS_MAX = 100000, /* Of a caller and a definition. Each evaluates policies. */
+    /* If apply would have to read more records, or evaluate more, it exempts all roles. */
+    RECORDS_MAX = 20000,
+    DEFINITIONS_MAX = 2000,
+};
 
 /* A definition can put any text into a resource's name. Return a pattern that matches it, and is
  * safe within the quotes of JSON and of a shell. The caller frees the result. */
@@ -28,9 +40,19 @@ static char *quotable(const char *resource)
     return pattern;
 }
 
-/* Report a missing right, with the command that grants it. Takes ownership of `subject`. */
-static void report(const struct upgrade_search *search, char *subject, const struct principal *who,
-                   const struct access_need *need)
+static void add_finding(const struct upgrade_search *search, const char *subject, const char *lack,
+                        const char *fix)
+{
+    const bool is_ahead = settings_are_before(search->render->settings, search->change->level);
+
+    inspection_add(search->inspection, &(struct finding_kind){SEVERITY_RISK, "upgrade", fix},
+                   subject, "%s%s: %s", is_ahead ? "after the upgrade, " : "", search->change->text,
+                   lack);
+}
+
+/* Report a missing right, with the command that grants it. */
+static void report_right(const struct upgrade_search *search, const char *subject,
+                         const struct principal *who, const struct access_need *need)
 {
     const char *kind = who->record->kind == STATE__IDENTITY_KIND__IDENTITY_USER ? "user" : "role";
     scope(text_free) char *resource = quotable(need->resource);
@@ -40,12 +62,23 @@ static void report(const struct upgrade_search *search, char *subject, const str
         "\"Resource\":\"%s\"}}'`. Then check again, since it may lack more.",
         search->change->fix, kind, kind, who->record->name, strchr(need->action, ':') + 1,
         fnv32_text(FNV32_BASIS, need->resource), need->action, resource);
-    const struct finding_kind finding = {SEVERITY_RISK, "upgrade", fix};
+    scope(text_free) char *lack =
+        mem_format("%s %s lacks %s on %s", kind, who->record->name, need->action, need->resource);
 
-    inspection_add(search->inspection, &finding, subject,
-                   "after the upgrade, %s: %s %s lacks %s on %s", search->change->text, kind,
-                   who->record->name, need->action, need->resource);
-    free(subject);
+    add_finding(search, subject, lack, fix);
+}
+
+static void report_trust(const struct upgrade_search *search, const char *subject,
+                         const struct principal *role, const char *service)
+{
+    scope(text_free) char *lack =
+        mem_format("role %s does not trust %s", role->record->name, service);
+    scope(text_free) char *fix =
+        mem_format("If that use is intended, add a statement to its trust policy that allows "
+                   "sts:AssumeRole for the Service %s (docs/reference/identity.md).",
+                   service);
+
+    add_finding(search, subject, lack, fix);
 }
 
 static struct access access_of(const struct render *render, const State__Settings *settings)
@@ -73,57 +106,98 @@ static const struct access_need *first_refused(const struct principal *who, stru
 
 /* ---- roles that Cais uses */
 
-/* Takes ownership of `subject`. */
-static int check_role(const struct upgrade_search *search, char *subject, struct role_use use)
-{
-    const struct render *render = search->render;
-    scope(text_free) char *owned = subject;
-    scope(principal_free) struct principal *role = NULL;
-    struct access access = access_of(render, render->settings);
-    const struct access_need *need;
-    int r = service_role_find(render->txn, render->settings, use.role, &role);
+/* Receives the roles that refuse a use: as findings, or without a `search` as names. */
+struct role_check {
+    const struct render *render;
+    const struct upgrade_search *search;
+    struct buffer names; /* Each is followed by a space. */
+};
 
-    if (r == 0)
-        r = use.collect(&access, use.subject);
-    need = r == 0 ? first_refused(role, &access) : NULL;
-    if (need)
-        report(search, steal(owned), role, need);
-    access_fini(&access);
-    return r < 0 ? err_up(r) : 0;
+static void add_name(struct buffer *names, const char *name)
+{
+    scope(text_free) char *all = mem_format(" %s", buffer_text(names));
+    scope(text_free) char *word = mem_format(" %s ", name);
+
+    if (!strstr(all, word))
+        buffer_append_text(names, word + 1);
 }
 
-static int check_balancers(const struct upgrade_search *search, const State__Service *service)
+static int check_role(struct role_check *check, const char *subject, struct role_use use)
 {
-    int r = 0;
+    const struct render *render = check->render;
+    scope(principal_free) struct principal *role = NULL;
+    const struct access_need *need;
+    struct access access;
+    bool trusts;
+    int r = service_role_find(render->txn, render->settings, use.role, &role);
 
-    for (size_t i = 0; service->spec && i < service->spec->n_load_balancers && r == 0; i++) {
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    access = access_of(render, render->settings);
+    r = use.collect ? use.collect(&access, use.subject) : 0;
+    need = r == 0 ? first_refused(role, &access) : NULL;
+    trusts = service_role_trusts(render->settings, role, use);
+    if (check->search && need)
+        report_right(check->search, subject, role, need);
+    if (check->search && !trusts)
+        report_trust(check->search, subject, role, use.service);
+    if (!check->search && (need || !trusts))
+        add_name(&check->names, role->record->name);
+    access_fini(&access);
+    return err_up(r);
+}
+
+static int check_express(struct role_check *check, const char *subject,
+                         const State__Service *service)
+{
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    char name[BALANCING_NAME_CHARS + 1];
+    int r = table_cluster(check->render->txn, service->cluster_seq, &cluster);
+
+    if (r != 0 || !express_is(cluster->name, service))
+        return r < 0 ? err_up(r) : 0;
+    express_name(cluster->name, service->name, name);
+    return err_up(check_role(check, subject, express_role_use(service->spec->role, name)));
+}
+
+static int check_service_roles(struct role_check *check, const State__Service *service)
+{
+    scope(text_free) char *subject = NULL;
+    int r = service_subject(check->render->txn, service->seq, &subject);
+
+    for (size_t i = 0; i < service->spec->n_load_balancers && r == 0; i++) {
         const Ecs__AdvancedConfiguration *advanced =
             service->spec->load_balancers[i]->advanced_configuration;
-        char *subject = NULL;
 
-        r = advanced ? service_subject(search->render->txn, service->seq, &subject) : 0;
-        if (subject)
-            r = check_role(search, subject,
-                           (struct role_use){advanced->role_arn, access_listener_rules, advanced});
+        if (advanced)
+            r = check_role(check, subject,
+                           (struct role_use){advanced->role_arn, access_listener_rules, advanced,
+                                             .service = ECS_PRINCIPAL});
     }
-    return err_up(r);
+    if (r == 0)
+        r = check_role(check, subject, ebs_role_use(service->spec));
+    return err_up(r < 0 ? r : check_express(check, subject, service));
 }
 
 int find_service_roles_without_rights(struct upgrade_search *search)
 {
     scope(scan_fini) struct scan groups = scan_all(search->render->txn, &deployment_group_table);
     scope(scan_fini) struct scan services = scan_all(search->render->txn, &ecs_service_table);
+    struct role_check check = {search->render, .search = search};
     const State__DeploymentGroup *group;
     const State__Service *service;
 
-    while (scan_next(&groups, &group))
-        groups.error = check_role(
-            search, mem_format("deployment group %s", group->spec->deployment_group_name),
-            (struct role_use){group->spec->service_role_arn, access_group_deployments,
-                              group->spec});
+    while (scan_next(&groups, &group)) {
+        scope(text_free) char *subject =
+            mem_format("deployment group %s", group->spec->deployment_group_name);
+        scope(text_free) char *arn = NULL;
+
+        groups.error = check_role(&check, subject,
+                                  group_role_use(search->render->settings, group->spec, &arn));
+    }
     while (scan_next(&services, &service))
-        if (service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE)
-            services.error = check_balancers(search, service);
+        if (service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE && service->spec)
+            services.error = check_service_roles(&check, service);
     return err_up(groups.error ?: services.error);
 }
 
@@ -132,7 +206,15 @@ int find_service_roles_without_rights(struct upgrade_search *search)
 struct definitions {
     State__TaskDefinition **items;
     size_t n_items;
+    size_t record_count; /* That were read. */
+    bool is_bounded;     /* Reading stops once there are too many. */
 };
+
+static bool are_too_many(const struct definitions *definitions)
+{
+    return definitions->is_bounded &&
+           (definitions->record_count > RECORDS_MAX || definitions->n_items > DEFINITIONS_MAX);
+}
 
 static void definitions_fini(struct definitions *definitions)
 {
@@ -169,7 +251,8 @@ static int definitions_read(struct txn *txn, struct definitions *out)
     const State__TaskDefinition *definition;
     const State__Deployment *deployment;
 
-    while (scan_next(&all, &definition)) { /* A family's revisions are in ascending order. */
+    /* A family's revisions are in ascending order. */
+    for (; !are_too_many(out) && scan_next(&all, &definition); out->record_count++) {
         if (!definition->active)
             continue;
         if (out->n_items > 0 &&
@@ -177,7 +260,7 @@ static int definitions_read(struct txn *txn, struct definitions *out)
             task_definition_record_free(out->items[--out->n_items]);
         ADD(out, items, (State__TaskDefinition *)scan_take(&all));
     }
-    while (scan_next(&deployments, &deployment))
+    for (; !are_too_many(out) && scan_next(&deployments, &deployment); out->record_count++)
         deployments.error = add_deployed(txn, deployment, out);
     return err_up(all.error ?: deployments.error);
 }
@@ -187,19 +270,89 @@ static char *definition_subject(const State__TaskDefinition *definition)
     return mem_format("task definition %s:%u", definition->family, definition->revision);
 }
 
-int find_execution_roles_without_rights(struct upgrade_search *search)
+/* ---- the roles of tasks */
+
+static bool mounts_as_role(const Ecs__RegisterTaskDefinitionRequest *spec)
 {
-    scope(definitions_fini) struct definitions definitions = {0};
-    int r = definitions_read(search->render->txn, &definitions);
+    for (size_t i = 0; i < spec->n_volumes; i++)
+        if (spec->volumes[i]->efs_volume_configuration &&
+            efs_wants_iam(spec->volumes[i]->efs_volume_configuration))
+            return true;
+    return false;
+}
 
-    for (size_t i = 0; i < definitions.n_items && r == 0; i++) {
-        const Ecs__RegisterTaskDefinitionRequest *spec = definitions.items[i]->spec;
+static int check_task_roles(struct role_check *check, const struct definitions *definitions)
+{
+    int r = 0;
 
-        if (spec)
-            r = check_role(search, definition_subject(definitions.items[i]),
-                           (struct role_use){spec->execution_role_arn, access_task_values, spec});
+    for (size_t i = 0; i < definitions->n_items && r == 0; i++) {
+        const Ecs__RegisterTaskDefinitionRequest *spec = definitions->items[i]->spec;
+        scope(text_free) char *subject = definition_subject(definitions->items[i]);
+
+        if (!spec)
+            continue;
+        r = check_role(check, subject,
+                       (struct role_use){spec->execution_role_arn, access_task_values, spec,
+                                         .service = TASKS_PRINCIPAL});
+        if (r == 0 && mounts_as_role(spec))
+            r = check_role(check, subject,
+                           (struct role_use){spec->task_role_arn, .service = TASKS_PRINCIPAL});
     }
     return err_up(r);
+}
+
+int find_task_roles_without_rights(struct upgrade_search *search)
+{
+    scope(definitions_fini) struct definitions definitions = {0};
+
+    return err_up(definitions_read(search->render->txn, &definitions)
+                      ?: check_task_roles(&(struct role_check){search->render, .search = search},
+                                          &definitions));
+}
+
+/* Granting the rights instead would also open the managers' secrets, and not overrule a Deny. */
+int keep_task_roles_unchecked(struct apply *a)
+{
+    static const char *const no_others[] = {NULL};
+    const struct render render = {.txn = a->txn, .settings = a->settings, .now_ms = a->now_ms};
+    scope(definitions_fini) struct definitions definitions = {.is_bounded = true};
+    struct role_check check = {.render = &render};
+    int r = definitions_read(a->txn, &definitions);
+
+    if (r == 0 && !are_too_many(&definitions))
+        r = check_task_roles(&check, &definitions);
+    if (r == 0 && (are_too_many(&definitions) || check.names.len > LIMIT_SETTING_VALUE_BYTES)) {
+        r = set_unless_chosen(a, UNCHECKED_ROLES_SETTING, "*", no_others);
+    } else if (r == 0 && check.names.len > 0) {
+        check.names.len--;
+        r = set_unless_chosen(a, UNCHECKED_ROLES_SETTING, buffer_text(&check.names), no_others);
+    }
+    buffer_fini(&check.names);
+    return err_up(r);
+}
+
+int inspect_unchecked_roles(const struct render *render, Operator__Inspection *inspection)
+{
+    static const struct finding_kind kind = {
+        SEVERITY_PROBLEM, "access",
+        "Fix what the check `upgrade` reports about roles. Then run `cais settings "
+        "unset " UNCHECKED_ROLES_SETTING "`."};
+    static const struct upgrade_change change = {
+        LEVEL_TASK_RIGHTS, .text = "its tasks start only if their role is exempt from checks",
+        .fix = "If that use is intended, run"};
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    int r = stored_settings_get(render->txn, &stored);
+    const Operator__StoredSetting *setting =
+        r == 0 ? stored_settings_find(stored, UNCHECKED_ROLES_SETTING) : NULL;
+
+    if (!setting || settings_are_before(render->settings, change.level))
+        return err_up(r);
+    inspection_add(inspection, &kind, "setting " UNCHECKED_ROLES_SETTING,
+                   "the trust policies of these roles, and their rights to workers' own secrets, "
+                   "are not checked: %.300s",
+                   setting->value);
+    return err_up(
+        find_task_roles_without_rights(&(struct upgrade_search){render, &change, inspection}));
 }
 
 /* ---- callers */
@@ -236,8 +389,11 @@ static int check_definition(const struct upgrade_search *search, const struct pr
     if (may_supply_code(who, &access, definition))
         r = access_task_rights(&access, task_rights_of(definition->spec));
     need = r == 0 ? first_refused(who, &access) : NULL;
-    if (need)
-        report(search, definition_subject(definition), who, need);
+    if (need) {
+        scope(text_free) char *subject = definition_subject(definition);
+
+        report_right(search, subject, who, need);
+    }
     access_fini(&access);
     return err_up(r);
 }

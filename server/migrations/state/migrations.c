@@ -7,6 +7,7 @@
 #include "server/api/state/tables_write.h"
 #include "server/base/endian.h"
 #include "server/migrations/state/default_group.h"
+#include "server/migrations/state/lacking_rights.h"
 #include "server/migrations/state/steps.h"
 #include "server/migrations/state/unverified_mail.h"
 #include "server/migrations/state/volume_writers.h"
@@ -45,6 +46,7 @@ static const struct step {
     {LEVEL_CLOSED_TO_OUTSIDERS, .run = keep_http_for_receivers},
     {LEVEL_CLOSED_TO_OUTSIDERS, .table = &ecs_service_table, .convert = keep_http_for_service},
     {LEVEL_ONE_WRITER, .run = keep_volumes_writers},
+    {LEVEL_TASK_RIGHTS, .run = keep_task_roles_unchecked},
 };
 
 enum { STEP_COUNT = sizeof steps / sizeof *steps };

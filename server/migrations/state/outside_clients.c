@@ -15,9 +15,8 @@
 #include "server/migrations/state/steps.h"
 #include "server/services/sns/api/tables.h"
 
-/* Write a setting, unless that or one of `others` has a value in the cluster or on a manager. */
-static int set_unless_chosen(struct apply *a, const char *name, const char *value,
-                             const char *const *others)
+int set_unless_chosen(struct apply *a, const char *name, const char *value,
+                      const char *const *others)
 {
     scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
     int r = stored_settings_get(a->txn, &stored);

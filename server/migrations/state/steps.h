@@ -25,6 +25,10 @@ int task_migration_resume(struct apply *a, const struct state_timer *timer);
 
 /* ---- outside_clients.c */
 
+/* Write a setting, unless that or one of `others` has a value in the cluster or on a manager. */
+int set_unless_chosen(struct apply *a, const char *name, const char *value,
+                      const char *const *others);
+
 int keep_dns_for_namespaces(struct apply *a);
 int keep_dns_for_balancers(struct apply *a);
 int keep_http_for_receivers(struct apply *a);

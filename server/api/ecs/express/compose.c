@@ -351,14 +351,16 @@ static int compose_create(struct composing *c)
     static next_part *const parts[] = {next_cluster,  next_definition, next_group,    next_health,
                                        next_balancer, next_listener,   next_security, next_service,
                                        next_bounds,   next_policy};
-    const Ecs__UpdateExpressGatewayServiceRequest params = express_settings(c->render->request);
+    const Ecs__CreateExpressGatewayServiceRequest *request = c->render->request;
+    const Ecs__UpdateExpressGatewayServiceRequest params = express_settings(request);
     int r = express_read(c->render->txn, c->cluster, c->service_name, &c->current);
 
     if (r == 0 && !c->current.cluster && strcmp(c->cluster, DEFAULT_CLUSTER) != 0)
         r = render_refuse(c->render, COMMAND__ERROR_CODE__ERROR_CLUSTER_NOT_FOUND,
                           "Cluster not found.");
     if (r == 0)
-        r = express_check_infrastructure(c->render, c->current.name);
+        r = express_check_infrastructure(c->render, request->infrastructure_role_arn,
+                                         c->current.name);
     if (r == 0)
         r = express_desired_read(c->render, &c->current, true, &params, &c->desired);
     if (r == 0)
@@ -425,7 +427,9 @@ static int compose_update(struct composing *c)
     if (!c->current.group)
         return render_refuse(c->render, COMMAND__ERROR_CODE__ERROR_CLIENT,
                              "The service's target group %s no longer exists.", c->current.name);
-    r = express_desired_read(c->render, &c->current, false, c->render->request, &c->desired);
+    r = express_check_infrastructure(c->render, c->current.service->spec->role, c->current.name);
+    if (r == 0)
+        r = express_desired_read(c->render, &c->current, false, c->render->request, &c->desired);
     if (r == 0)
         r = find_revision(c);
     return r ? render_up(r) : render_up(compose(c, parts, sizeof parts / sizeof *parts));

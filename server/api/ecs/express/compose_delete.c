@@ -3,6 +3,7 @@
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/express/express.h"
 #include "server/api/ecs/express/groups.h"
+#include "server/api/ecs/express/infrastructure.h"
 #include "server/api/ecs/tables.h"
 #include "server/model/arn/arn.h"
 
@@ -111,6 +112,8 @@ int compose_delete_express(struct render *render, unsigned step, ProtobufCMessag
     scope(express_fini) struct express current = {.cluster = NULL};
     int r = express_read_arn(render, params->service_arn, &current);
 
+    if (r == 0 && express_is_active(&current))
+        r = express_check_removal(render, current.service->spec->role, current.name);
     if (r == 0)
         r = compose(render, &current, out);
     /* The security groups of a service that still has tasks are deleted with the last of them. */

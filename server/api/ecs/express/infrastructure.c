@@ -2,36 +2,50 @@
 
 #include "server/api/ecs/access_internal.h"
 #include "server/api/ecs/express/express.h"
-#include "server/api/iam/service_role.h"
 #include "server/api/text.h"
 #include "server/migrations/state/levels.h"
 
 /* In AWS the resources have a tag, on which the managed policy for this role depends. */
-static int need_infrastructure(struct access *access, const void *subject)
+static void need_managed(struct access *access, const char *action, const char *resource)
 {
-    const char *name = subject;
-    const char *balancer =
-        access_arn(access, "elasticloadbalancing", "loadbalancer/app/%s/*", name);
+    struct access_need *need = access_action(access, action, resource);
+
+    access_key(access, need, "aws:ResourceTag/AmazonECSManaged", "true");
+    access_key(access, need, "aws:RequestTag/AmazonECSManaged", "true");
+}
+
+static const char *balancing_arn(struct access *access, const char *kind, const char *name)
+{
+    return access_arn(access, "elasticloadbalancing", "%s/%s/*", kind, name);
+}
+
+static int need_infrastructure(struct access *access, const void *name)
+{
+    const char *balancer = balancing_arn(access, "loadbalancer/app", name);
     const char *target = access_arn(access, "application-autoscaling", "scalable-target/*");
-    const struct {
-        const char *action, *resource;
-    } needs[] = {
-        {"elasticloadbalancing:CreateTargetGroup",
-         access_arn(access, "elasticloadbalancing", "targetgroup/%s/*", name)},
-        {"elasticloadbalancing:CreateLoadBalancer", balancer},
-        {"elasticloadbalancing:CreateListener", balancer},
-        {"ec2:CreateSecurityGroup", access_arn(access, "ec2", "security-group/*")},
-        {"application-autoscaling:RegisterScalableTarget", target},
-        {"application-autoscaling:PutScalingPolicy", target},
-    };
 
-    for (size_t i = 0; i < sizeof needs / sizeof *needs; i++) {
-        struct access_need *need = access_action(access, needs[i].action, needs[i].resource);
-
-        access_key(access, need, "aws:ResourceTag/AmazonECSManaged", "true");
-        access_key(access, need, "aws:RequestTag/AmazonECSManaged", "true");
-    }
+    need_managed(access, "elasticloadbalancing:CreateTargetGroup",
+                 balancing_arn(access, "targetgroup", name));
+    need_managed(access, "elasticloadbalancing:CreateLoadBalancer", balancer);
+    need_managed(access, "elasticloadbalancing:CreateListener", balancer);
+    need_managed(access, "ec2:CreateSecurityGroup", access_arn(access, "ec2", "security-group/*"));
+    need_managed(access, "application-autoscaling:RegisterScalableTarget", target);
+    need_managed(access, "application-autoscaling:PutScalingPolicy", target);
     return 0;
+}
+
+static int need_removal(struct access *access, const void *name)
+{
+    need_managed(access, "elasticloadbalancing:DeleteLoadBalancer",
+                 balancing_arn(access, "loadbalancer/app", name));
+    need_managed(access, "elasticloadbalancing:DeleteTargetGroup",
+                 balancing_arn(access, "targetgroup", name));
+    return 0;
+}
+
+struct role_use express_role_use(const char *role, const char *name)
+{
+    return (struct role_use){role, need_infrastructure, name, .service = ECS_PRINCIPAL};
 }
 
 int access_express_infrastructure(struct access *access)
@@ -43,13 +57,11 @@ int access_express_infrastructure(struct access *access)
         return 0;
     express_name(text_or(access_ecs_cluster_name(access), "default"),
                  text_or(access_member(access, "service_name"), "express"), name);
-    return err_up(access_without_role(access, (struct role_use){role, need_infrastructure, name}));
+    return err_up(access_without_role(access, express_role_use(role, name)));
 }
 
-int express_check_infrastructure(struct render *render, const char *name)
+static int check_role(struct render *render, struct role_use use)
 {
-    const Ecs__CreateExpressGatewayServiceRequest *request = render->request;
-    const struct role_use use = {request->infrastructure_role_arn, need_infrastructure, name};
     scope(text_free) char *error = NULL;
     int r = settings_are_before(render->settings, LEVEL_SERVICE_ROLES)
                 ? 0
@@ -59,4 +71,15 @@ int express_check_infrastructure(struct render *render, const char *name)
         return render_refuse(render, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                              "%s. " VERIFY_SERVICE_ROLE, error);
     return r < 0 ? err_up(r) : 0;
+}
+
+int express_check_infrastructure(struct render *render, const char *role, const char *name)
+{
+    return render_up(check_role(render, express_role_use(role, name)));
+}
+
+int express_check_removal(struct render *render, const char *role, const char *name)
+{
+    return render_up(
+        check_role(render, (struct role_use){role, need_removal, name, .service = ECS_PRINCIPAL}));
 }

@@ -35,6 +35,33 @@ const struct field_rule ecs_volume_configuration_rules[] = {
     {0},
 };
 
+/* In AWS the volume has tags, on which the managed policy for this role depends. */
+static int need_volume(struct access *access, const void *subject)
+{
+    static const char *const actions[] = {"ec2:CreateVolume", "ec2:AttachVolume",
+                                          "ec2:DetachVolume", "ec2:DeleteVolume"};
+
+    (void)subject;
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
+        struct access_need *need =
+            access_action(access, actions[i], access_arn(access, "ec2", "volume/*"));
+
+        access_key(access, need, "aws:RequestTag/AmazonECSManaged", "true");
+        access_key(access, need, "aws:ResourceTag/AmazonECSManaged", "true");
+    }
+    return 0;
+}
+
+struct role_use ebs_role_use(const Ecs__CreateServiceRequest *spec)
+{
+    const Ecs__ServiceManagedEbsVolume *volume =
+        spec->n_volume_configurations > 0 ? spec->volume_configurations[0]->managed_ebs_volume
+                                          : NULL;
+
+    return (struct role_use){volume ? volume->role_arn : NULL, need_volume, NULL,
+                             .service = ECS_PRINCIPAL};
+}
+
 int ebs_check_definition(struct apply *a, const Ecs__CreateServiceRequest *spec,
                          const State__TaskDefinition *definition)
 {
@@ -52,7 +79,7 @@ int ebs_check_definition(struct apply *a, const Ecs__CreateServiceRequest *spec,
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                             "The task definition has a volume with configuredAtLaunch, so it needs "
                             "a service with volumeConfigurations.");
-    return 0;
+    return name ? out_up(service_role_require(a, ebs_role_use(spec))) : 0;
 }
 
 void ebs_clear_unused(struct apply *a, const Ecs__CreateServiceRequest *spec,

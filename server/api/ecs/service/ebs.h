@@ -4,12 +4,15 @@
  */
 #pragma once
 
-#include "proto/state.pb-c.h"
+#include "server/api/iam/service_role.h"
 
 struct apply;
 
-/* Refuse unless the service configures exactly the volume that the definition leaves to it. `spec`
- * is NULL for standalone tasks and task sets. */
+/* Return what the service's volume needs of its role, which is NULL if there is none. */
+struct role_use ebs_role_use(const Ecs__CreateServiceRequest *spec);
+
+/* Refuse unless the service configures exactly the volume that the definition leaves to it, with a
+ * role that allows it. `spec` is NULL for standalone tasks and task sets. */
 int ebs_check_definition(struct apply *a, const Ecs__CreateServiceRequest *spec,
                          const State__TaskDefinition *definition);
 

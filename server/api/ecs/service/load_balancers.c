@@ -240,20 +240,10 @@ static int check_balancer_count(struct apply *a, struct load_balancers balancers
 
 static int check_role(struct apply *a, const Ecs__AdvancedConfiguration *advanced)
 {
-    scope(text_free) char *error = NULL;
-    const State__Settings *settings;
-    int r;
-
-    if (!advanced || apply_is_before(a, LEVEL_SERVICE_ROLES))
-        return 0;
-    r = apply_settings(a, &settings);
-    if (r == 0)
-        r = service_role_evaluate(
-            a->txn, settings, a->now_ms,
-            (struct role_use){advanced->role_arn, access_listener_rules, advanced}, &error);
-    if (error)
-        return apply_refuse(a, INVALID, "%s. " VERIFY_SERVICE_ROLE, error);
-    return r < 0 ? err_up(r) : 0;
+    return advanced ? out_up(service_role_require(
+                          a, (struct role_use){advanced->role_arn, access_listener_rules, advanced,
+                                               .service = ECS_PRINCIPAL}))
+                    : 0;
 }
 
 int load_balancers_check(struct apply *a, struct load_balancers balancers,

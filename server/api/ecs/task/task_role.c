@@ -5,9 +5,8 @@
 #include "server/api/iam/names.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/policy/policy.h"
-
-#define TASKS_PRINCIPAL "ecs-tasks.amazonaws.com"
 
 const char *task_role_requested(const Ecs__TaskOverride *overrides,
                                 const Ecs__RegisterTaskDefinitionRequest *definition)
@@ -33,34 +32,33 @@ int task_role(struct txn *txn, const char *requested, State__Identity **out)
     return 0;
 }
 
-static bool trusts_tasks(const State__Settings *settings, const struct policy *trust,
-                         const char *role_arn, const char *task_arn)
+bool role_trusts(const State__Settings *settings, const State__Identity *role, const char *service,
+                 const char *source_arn)
 {
+    scope(text_free) char *arn = identity_arn(settings, role), *error = NULL;
+    scope(policy_free) struct policy *trust = NULL;
     const struct policy_key keys[] = {
-        {"aws:SourceArn", (const char *const[]){task_arn}, 1},
+        {"aws:SourceArn", (const char *const[]){source_arn}, 1},
         {"aws:SourceAccount", (const char *const[]){settings->account}, 1},
     };
-    const struct policy_request query = {.principal = {.service = TASKS_PRINCIPAL},
+    const struct policy_request query = {.principal = {.service = service},
                                          .action = "sts:AssumeRole",
-                                         .resource = role_arn,
+                                         .resource = arn,
                                          .keys = keys,
                                          .key_count = sizeof keys / sizeof *keys};
-    const struct policy_named named = {trust, role_arn};
     struct policy_decision decision;
 
-    policy_decide(&(struct policy_set){.resource = &named}, &query, &decision);
+    if (policy_parse(text_bytes(role->trust_policy), POLICY_TRUST, &trust, &error) != 0)
+        return false;
+    policy_decide(&(struct policy_set){.resource = &(struct policy_named){trust, arn}}, &query,
+                  &decision);
     return decision.verdict == POLICY_ALLOWED;
 }
 
 char *task_role_refusal(const State__Settings *settings, const State__Identity *role,
                         const char *task_arn)
 {
-    const struct bytes text = {role->trust_policy, strlen(role->trust_policy)};
-    scope(text_free) char *arn = identity_arn(settings, role), *error = NULL;
-    scope(policy_free) struct policy *trust = NULL;
-
-    if (policy_parse(text, POLICY_TRUST, &trust, &error) == 0 &&
-        trusts_tasks(settings, trust, arn, task_arn))
+    if (role_trusts(settings, role, TASKS_PRINCIPAL, task_arn))
         return NULL;
     return mem_format(
         "The trust policy of the role %s does not let tasks assume it. Use `aws iam "

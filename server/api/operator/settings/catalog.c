@@ -56,6 +56,7 @@ const struct setting setting_catalog[] = {
     {"rds-backups", .is_server = true},
     {.name = "rds-backup-secret"},
     {"task-encryption", .default_value = "on"},
+    {.name = "unchecked-roles"},
     {"voters", .default_value = "3"},
     {"manager-lost-ms", .default_value = "10000"},
     {"worker-lost-ms", "3000", .kind = SETTING_RESTART},

@@ -92,9 +92,11 @@ static int need_configuration(struct access *access, const char *name)
     return 0;
 }
 
+#define CODE_DEPLOY_PRINCIPAL "codedeploy.amazonaws.com"
+
 static int pass_service_role(struct access *access, const char *role)
 {
-    return err_up(access_pass_role(access, role, "codedeploy.amazonaws.com"));
+    return err_up(access_pass_role(access, role, CODE_DEPLOY_PRINCIPAL));
 }
 
 /* ---- what a group's role does */
@@ -117,7 +119,7 @@ static int need_service(struct access *access, const Codedeploy__ECSService *ser
     return err_up(r);
 }
 
-int access_group_deployments(struct access *access, const void *subject)
+static int access_group_deployments(struct access *access, const void *subject)
 {
     const Codedeploy__CreateDeploymentGroupRequest *spec = subject;
     const Codedeploy__LoadBalancerInfo *balancer = spec->load_balancer_info;
@@ -135,11 +137,22 @@ int access_group_deployments(struct access *access, const void *subject)
     return err_up(r);
 }
 
+struct role_use group_role_use(const State__Settings *settings,
+                               const Codedeploy__CreateDeploymentGroupRequest *spec, char **out_arn)
+{
+    *out_arn = mem_format("arn:aws:codedeploy:%s:%s:deploymentgroup:%s/%s", settings->region,
+                          settings->account, text_or(spec->application_name, ""),
+                          text_or(spec->deployment_group_name, ""));
+    return (struct role_use){spec->service_role_arn, access_group_deployments, spec,
+                             CODE_DEPLOY_PRINCIPAL, *out_arn};
+}
+
 static int need_deployments(struct access *access,
                             const Codedeploy__CreateDeploymentGroupRequest *spec)
 {
-    return err_up(access_without_role(
-        access, (struct role_use){spec->service_role_arn, access_group_deployments, spec}));
+    return err_up(
+        access_without_role(access, (struct role_use){spec->service_role_arn,
+                                                      access_group_deployments, .subject = spec}));
 }
 
 /* Whoever changes what a group's role does passes that role again. */

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "proto/codedeploy_state.pb-c.h"
+#include "server/api/iam/service_role.h"
 #include "server/api/kit/rules.h"
 #include "server/api/operation.h"
 
@@ -43,8 +44,10 @@ int last_deployments(struct render *render, const State__DeploymentGroup *group,
 
 /* IAM permissions that the operations require (access.h). */
 access_collector access_code_deploy;
-/* What a group's role needs to deploy. The subject is the group's spec. */
-use_collector access_group_deployments;
+/* Return what a group's role needs to deploy. It borrows *out_arn, which the caller frees. */
+struct role_use group_role_use(const State__Settings *settings,
+                               const Codedeploy__CreateDeploymentGroupRequest *spec,
+                               char **out_arn);
 
 /* Apply a command from the Raft log to the tables (state/apply_internal.h). */
 command_applier apply_change_code_deploy;

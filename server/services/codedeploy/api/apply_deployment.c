@@ -178,13 +178,14 @@ static int check_idle(struct apply *a, const State__Service *service, const char
 
 static int check_role(struct apply *a, const Codedeploy__CreateDeploymentGroupRequest *spec)
 {
-    const struct role_use use = {spec->service_role_arn, access_group_deployments, spec};
     scope(text_free) char *error = NULL;
+    scope(text_free) char *arn = NULL;
     const State__Settings *settings;
     int r = apply_settings(a, &settings);
 
     if (r == 0 && !apply_is_before(a, LEVEL_SERVICE_ROLES))
-        r = service_role_evaluate(a->txn, settings, a->now_ms, use, &error);
+        r = service_role_evaluate(a->txn, settings, a->now_ms, group_role_use(settings, spec, &arn),
+                                  &error);
     if (error)
         return apply_refuse(a, COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                             "The deployment group's service role cannot deploy: %s", error);

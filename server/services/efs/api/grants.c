@@ -263,12 +263,18 @@ static int evaluate(const struct mount *mount, const Fs__FileSystem *file_system
 static int check_policies(const struct mount *mount, const Fs__FileSystem *file_system)
 {
     scope(principal_free) struct principal *role = NULL;
+    scope(text_free) char *untrusted = NULL;
     int r = efs_wants_iam(mount->volume)
                 ? service_role_find(mount->txn, mount->settings, mount->role, &role)
                 : 0;
 
+    if (role)
+        r = service_role_check(mount->txn, mount->settings, 0, role,
+                               (struct role_use){.service = TASKS_PRINCIPAL}, &untrusted);
     if (r < 0)
         return err_up(r);
+    if (untrusted)
+        return refuse(mount, "%s", untrusted);
     if (r > 0 || (role && is_former_role(role->record)))
         return refuse(mount, "iam needs a task role that exists");
     if (role && role->unparsed)
