@@ -236,8 +236,7 @@ static void check_filter(struct report *report)
 
     if (reason)
         add_line(report, DEGRADED, "filter",
-                 "containers and listeners that security groups protect do not start here, except "
-                 "in a lab: %s",
+                 "listeners and containers with a network do not start here, except in a lab: %s",
                  reason);
     else
         add_line(report, GOOD, "filter", "security groups and network ACLs, enforced by nftables");

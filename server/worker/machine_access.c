@@ -9,6 +9,7 @@
 #include "server/machine_checks/inspect.h"
 #include "server/migrations/worker/kept_access.h"
 #include "server/worker/images/image_files.h"
+#include "server/worker/network/loopback.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/worker_options.h"
 
@@ -75,6 +76,44 @@ char *machine_access_set_defaults(struct worker_options *options)
                           ": \"%s\" is not a list of absolute paths without colons, all, or none",
                           options->images.allowed_paths);
     return check_process_user(options);
+}
+
+static char *read_overlay(struct worker_options *options)
+{
+    const char *mode = options->overlay_mode;
+
+    if (!mode || text_equals(mode, "auto"))
+        options->overlay = NETWORK__OVERLAY__OVERLAY_AUTO;
+    else if (text_equals(mode, "always"))
+        options->overlay = NETWORK__OVERLAY__OVERLAY_ALWAYS;
+    else if (text_equals(mode, "never"))
+        options->overlay = NETWORK__OVERLAY__OVERLAY_NEVER;
+    else
+        return mem_format("--overlay: \"%s\" is not auto, always or never", mode);
+    return NULL;
+}
+
+static bool is_reachable(const struct worker_options *options)
+{
+    return options->address && !loopback_contains(options->address);
+}
+
+char *machine_access_set_network(struct worker_options *options)
+{
+    if (is_reachable(options) && options->filter_impairment)
+        default_to(options, "require-filter", "on", &options->require_filter);
+    if (is_reachable(options) && text_equals(options->runtime, "process") && !options->balancer &&
+        geteuid() == 0)
+        default_to(options, "overlay", "auto", &options->overlay_mode);
+    if (options->require_filter &&
+        !text_in_list(options->require_filter, (const char *const[]){"on", "off", NULL}))
+        return mem_format("--require-filter: \"%s\" is not on or off", options->require_filter);
+    return read_overlay(options);
+}
+
+bool machine_access_waives_filter(const struct worker_options *options)
+{
+    return options->filter_impairment && text_equals(options->require_filter, "off");
 }
 
 /* ---- the doctor */
@@ -149,10 +188,17 @@ void machine_access_inspect(const struct worker_options *options, Operator__Insp
         SEVERITY_RISK, "access",
         "Run the worker as root, with containers or an unprivileged process-user "
         "(docs/reference/containers.md)."};
+    static const struct finding_kind unfiltered = {
+        SEVERITY_PROBLEM, "access",
+        "Fix what `cais worker --check` reports there, and restart the worker."};
 
     if (options->lab_power) /* Its managers report that it is a lab. */
         return;
     inspect_kept(options, inspection);
+    if (machine_access_waives_filter(options))
+        inspection_add(
+            inspection, &unfiltered, NULL,
+            "it serves without enforcing security groups, because require-filter is off");
     if (has_containers(options))
         inspect_containers(options, inspection);
     if (has_plain_processes(options) && !options->process_user)

@@ -14,6 +14,12 @@ struct worker_options;
  * frees. */
 char *machine_access_set_defaults(struct worker_options *options);
 
+/* The same for `require_filter` and `overlay`, once `filter_impairment` is known. */
+char *machine_access_set_network(struct worker_options *options);
+
+/* Return whether the worker cannot filter packets, and is told to serve anyway. */
+bool machine_access_waives_filter(const struct worker_options *options);
+
 /* Report what an upgrade has kept and, for production, each setting that lets a task take over the
  * worker. */
 void machine_access_inspect(const struct worker_options *options, Operator__Inspection *inspection);

@@ -280,6 +280,7 @@ static void open_routes(struct worker *worker, const struct worker_config *confi
         .zone = config->zone,
         .address = config->address,
         .has_containers = config->oci != NULL,
+        .has_processes = !config->oci && config->open_runtime != runtime_hollow_open,
         .is_balancer_node = config->serves_balancers,
         .overlay = config->overlay,
         .overlay_port = config->overlay_port,
@@ -300,7 +301,7 @@ static int open_core(struct worker *worker, const struct worker_config *config)
         .runtime = worker->runtime,
         .link = worker->link,
         .lookout_link = worker->lookout_link,
-        .map_tasks = config->oci ? &worker->map_tasks : NULL,
+        .map_tasks = config->oci || worker->routes ? &worker->map_tasks : NULL,
         .boot_id = boot_id,
         .cluster = config->cluster,
         .name = config->name,
@@ -475,6 +476,7 @@ static void open_map(struct worker *worker, uv_loop_t *loop, const struct worker
         .runs_containers = config->oci != NULL,
         .serves_balancers = config->serves_balancers,
         .impairment = config->filter_impairment,
+        .is_waived = config->waives_filter,
     };
     const struct map_watch_config watch = {
         .link = worker->link,
@@ -624,8 +626,8 @@ static void open_side_channels(struct worker *worker, uv_loop_t *loop,
     worker->shutdown = shutdown_open(loop, worker->link, worker->core);
     open_prefetch(worker, loop, config);
     worker->has_pool = file_system_settings_have_own_pool(config->file_systems);
-    worker->lacks_filter =
-        config->oci && config->filter_impairment && !loopback_contains(config->address);
+    worker->lacks_filter = config->oci && config->filter_impairment && !config->waives_filter &&
+                           !loopback_contains(config->address);
     worker->meter = meter_new(loop, &(struct meter_config){.link = worker->link,
                                                            .dir = worker->dir,
                                                            .choice = worker->choice,

@@ -65,6 +65,7 @@ struct worker_config {
     const char *lab_dir;           /* As in impairer_config. */
     bool serves_dns;               /* Run the DNS server for containers (name_server.h). */
     const char *filter_impairment; /* Why packet filtering is needed but unavailable, or NULL. */
+    bool waives_filter;            /* Serve in spite of that. */
     Network__Overlay overlay;      /* This and `overlay_port` are as in routes_config. */
     uint16_t overlay_port;
     const char *reboot_command; /* For the shell; NULL if operators may not reboot the machine. */

@@ -20,6 +20,7 @@
 #include "server/system/settings.h"
 #include "server/system/systemd.h"
 #include "server/worker/check.h"
+#include "server/worker/machine_access.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/public/public_settings.h"
 #include "server/worker/network/public/sysctl.h"
@@ -324,6 +325,7 @@ int worker_main(int argc, char **argv)
             .serves_balancers = options.balancer != NULL,
             .serves_dns = has_networks(&options),
             .filter_impairment = options.filter_impairment,
+            .waives_filter = machine_access_waives_filter(&options),
             .accepts_faults = options.fault_injection,
             .lab_dir = options.lab_power,
             .overlay = options.overlay,

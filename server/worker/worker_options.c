@@ -162,8 +162,6 @@ static void add_machine(struct worker_options *out)
 
 static void add_filter(struct worker_options *out)
 {
-    if (out->oci || out->balancer)
-        out->filter_impairment = filter_impaired();
     if (out->oci && !out->filter_impairment)
         add_built_in(out, SECURITY_GROUPS_ATTRIBUTE, NULL);
 }
@@ -331,20 +329,6 @@ static void set_managers(struct argp_state *state, const char *list)
         out->managers[out->manager_count++] = mem_string(item);
     }
     free(text);
-}
-
-static void set_overlay(struct argp_state *state, const char *text)
-{
-    struct worker_options *out = state->input;
-
-    if (strcmp(text, "auto") == 0)
-        out->overlay = NETWORK__OVERLAY__OVERLAY_AUTO;
-    else if (strcmp(text, "always") == 0)
-        out->overlay = NETWORK__OVERLAY__OVERLAY_ALWAYS;
-    else if (strcmp(text, "never") == 0)
-        out->overlay = NETWORK__OVERLAY__OVERLAY_NEVER;
-    else
-        settings_error(state, "--overlay: \"%s\" is not auto, always or never", text);
 }
 
 static bool is_either(const char *text, const char *a, const char *b)
@@ -714,6 +698,10 @@ const struct flag worker_flags[] = {
      "security groups of this machine, which protect the ports of its bridge and host tasks [the "
      "default group]",
      FIELD(security_groups)},
+    {"require-filter", "on|off",
+     "serve no listeners and start no containers with a network if this machine cannot enforce "
+     "security groups; a worker at a loopback address never requires that [on]",
+     FIELD(require_filter)},
     {"public-addresses", "ADDRESS,…",
      "with --runtime runc: unused IPv4 addresses, or ranges such as 192.0.2.100-192.0.2.120, for "
      "tasks with assignPublicIp; without them, such tasks get ports on --address [none]",
@@ -721,7 +709,7 @@ const struct flag worker_flags[] = {
     {"overlay", "auto|always|never",
      "use WireGuard between machines: if task-encryption is on or they are on different "
      "segments (auto), always or never [auto]",
-     .set = set_overlay},
+     FIELD(overlay_mode)},
     {"overlay-port", "PORT", "WireGuard's UDP port; if it is in use, one of the next 15 [4514]",
      FIELD(overlay_port)},
     {"capacity-provider", "NAME",
@@ -781,6 +769,9 @@ static void on_end(struct argp_state *state)
     add_groups(state, out);
     add_file_systems(state, out);
     add_host_policy(state, out);
+    if (out->oci || out->balancer)
+        out->filter_impairment = filter_impaired();
+    settings_refuse(state, machine_access_set_network(out));
 }
 
 static uint32_t machine_cpu(void)

@@ -66,6 +66,15 @@ class Cluster:
         return [each for each in json.loads(self.site.run_cais("doctor", "--json", check=False))["findings"] if each["check"] == check]
 
 
+def machine_without_filter(site):
+    old = site.machine("old")
+    shutil.copy("/usr/sbin/nft", site.path / "nft")
+    (site.path / "old-nft").touch(0o755)
+    (site.path / "old-nft").write_text(OLD_NFT.format(site.path / "nft"))
+    old.run("mount", "--bind", site.path / "old-nft", "/usr/sbin/nft")
+    return old
+
+
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
     with machines.Machines(tmp_path_factory.mktemp("site")) as site:
@@ -112,6 +121,13 @@ def test_an_internal_network_load_balancer_without_groups_refuses_strangers(clus
     assert not connects(cluster.office)
 
 
+@pytest.mark.parametrize("address", ["127.0.0.1", "0.0.0.0", "169.254.0.1"])
+def test_a_node_s_own_local_addresses_are_no_targets(cluster, address):
+    group = cluster.elb.create_target_group(Name="unused", Protocol="HTTP", Port=80, TargetType="ip")["TargetGroups"][0]["TargetGroupArn"]
+    with pytest.raises(botocore.exceptions.ClientError, match="loopback or link-local"):
+        cluster.elb.register_targets(TargetGroupArn=group, Targets=[{"Id": cluster.b.address}, {"Id": address}])
+
+
 def test_a_group_that_was_copied_from_aws_is_refused(cluster):
     network = {"awsvpcConfiguration": {"subnets": ["subnet-us-east-1a"], "securityGroups": [DEFAULT, COPIED]}}
     with pytest.raises(cluster.elb.exceptions.InvalidSecurityGroupException, match=COPIED):
@@ -136,17 +152,11 @@ def test_the_tasks_of_cais_run_answer_strangers_only_through_their_load_balancer
 
 
 @pytest.mark.slow
-def test_a_machine_that_cannot_filter_serves_only_what_is_open_to_all(cluster):
-    site, old = cluster.site, cluster.site.machine("old")
-    shutil.copy("/usr/sbin/nft", site.path / "nft")
-    (site.path / "old-nft").touch(0o755)
-    (site.path / "old-nft").write_text(OLD_NFT.format(site.path / "nft"))
-    old.run("mount", "--bind", site.path / "old-nft", "/usr/sbin/nft")
-    cluster.listen("closed", 8085, Scheme="internal")
+def test_a_machine_that_cannot_filter_serves_nothing_unless_an_upgrade_keeps_that(cluster):
+    site, old = cluster.site, machine_without_filter(cluster.site)
     cluster.listen("open", 8086)
     old.worker("--balancer", old.address)
-    cluster.wait_reached(cluster.office, old, 8086)
-    assert old.run("ss", "-Hltn", "sport", "8085").stdout == ""
+    site.instance("old")
 
     (task,) = cluster.ecs.start_task(containerInstances=[site.instance("old")], taskDefinition=cluster.register(8087))["tasks"]
     reason = wait_until("it is refused", lambda: cluster.ecs.describe_tasks(tasks=[task["taskArn"]])["tasks"][0].get("stoppedReason"))
@@ -154,6 +164,25 @@ def test_a_machine_that_cannot_filter_serves_only_what_is_open_to_all(cluster):
     terminal = advice.Terminal(machine=old, PATH=f"{harness.CAIS.parent}:{advice.SYSTEM_PATH}")
     terminal.read(lambda: site.run_cais("doctor", check=False))
     assert "no family bridge" in terminal.follow("stays closed: `cais worker --check`", succeeds=None)
+    assert old.run("ss", "-Hltn", "sport", "8086").stdout == ""
+
+    old.agent.stop()
+    (site.path / "old/confined").unlink()  # As in a directory of the previous release.
+    cluster.listen("restricted", 8085, Scheme="internal")
+    old.agent.start()
+    for port in (8085, 8086):
+        cluster.wait_reached(cluster.a, old, port)
+    assert (site.path / "old/upgrade.conf").read_text() == "require-filter = off\n"
+    site.start_tasks("old", taskDefinition="port8087")
+    assert {(each["severity"], each["subject"]) for each in cluster.findings("access") if "require-filter" in each["text"]} == {
+        ("problem", "worker old")}
+    terminal.read(lambda: site.run_cais("doctor", check=False))
+    assert "no family bridge" in terminal.follow("Fix what `cais worker --check` reports there,", succeeds=None)
+
+    old.agent.stop()
+    (site.path / "old/upgrade.conf").unlink()
+    old.agent.start()
+    wait_until("its listeners are closed", lambda: not any(cluster.reaches(cluster.a, old, port) for port in (8085, 8086)))
 
 
 @pytest.mark.slow
@@ -199,3 +228,30 @@ def test_an_upgrade_keeps_what_is_served_by_rules_that_the_doctor_reports(tmp_pa
         terminal.follow("Then run `aws ec2 revoke-security-group-ingress")
         wait_until("they are closed", lambda: not any(cluster.reaches(cluster.office, server, port) for server, port in kept))
         assert cluster.reaches(cluster.office, cluster.a, 8080) and not cluster.findings("exposure")
+
+
+@pytest.mark.slow
+def test_the_doctor_names_what_an_upgrade_exempts(tmp_path):
+    with machines.Machines(tmp_path) as site:
+        a, old = site.machine("a"), machine_without_filter(site)
+        (manager,) = site.managers(a, more=("--max-level", "4"))
+        site.workers(old, more=("--require-filter", "off"))
+        trust = {"Statement": {"Effect": "Allow", "Action": "sts:AssumeRole", "Principal": {"Service": "ec2.amazonaws.com"}}}
+        ecs, role = site.client(), site.client("iam").create_role(RoleName="other", AssumeRolePolicyDocument=json.dumps(trust))["Role"]
+        ecs.register_task_definition(family="job", executionRoleArn=role["Arn"], containerDefinitions=[
+            {"name": "job", "image": container_images.make_image(tmp_path / "busybox"), "memory": 64, "command": ["sleep", "1000"]}])
+        terminal = advice.Terminal(tmp_path / "m1", machine=old, PATH=f"{harness.CAIS.parent}:{advice.SYSTEM_PATH}")
+        terminal.read(lambda: site.run_cais("doctor", check=False))
+        assert "no family bridge" in terminal.follow("Fix what `cais worker --check` reports on", succeeds=None)
+
+        manager.stop()
+        manager.words = [word for word in manager.words[:-2] if word != "--bootstrap"]
+        manager.start()
+        wait_until("the level rises", lambda: site.status(manager).get("level") == 5)
+        site.start_tasks("old", taskDefinition="job")
+        terminal = advice.Terminal(tmp_path / "m1", machine=a, PATH=f"{harness.CAIS.parent}:{advice.SYSTEM_PATH}")
+        terminal.watch("doctor")
+        terminal.follow("Then run `cais settings unset %s`.")
+        (task,) = ecs.start_task(containerInstances=[site.instance("old")], taskDefinition="job")["tasks"]
+        assert "Unable to assume role" in wait_until(
+            "it is refused", lambda: ecs.describe_tasks(tasks=[task["taskArn"]])["tasks"][0].get("stoppedReason"))

@@ -505,6 +505,72 @@ def test_a_load_balancer_s_requests_and_health_checks_are_encrypted(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.skipif(bool(machines.missing()), reason=str(machines.missing()))
+def test_tasks_call_a_shared_address_as_themselves_and_encrypted(tmp_path):
+    shared, respond = "192.168.1.100", [{"Type": "fixed-response", "FixedResponseConfig": {"StatusCode": "200", "MessageBody": MARKER.decode()}}]
+    with machines.Machines(tmp_path) as site:
+        a, b, c = (site.machine(name) for name in "abc")
+        site.managers(c)
+        for node in (a, b):
+            site.workers(node, more=("--balancer", f"{node.address}+{shared}", "--allow-host-namespaces", "network"))
+        site.workers(c)
+        b.run("ip", "address", "add", f"{shared}/32", "dev", "eth0")
+        ecs, ec2, elb = (site.client(service) for service in ("ecs", "ec2", "elbv2"))
+        front, admitted, refused = (ec2.create_security_group(GroupName=name, Description=name)["GroupId"] for name in ("front", "yes", "no"))
+        ec2.authorize_security_group_ingress(GroupId=front, IpPermissions=[
+            {"IpProtocol": "-1", "UserIdGroupPairs": [{"GroupId": admitted}, {"GroupId": "sg-0ca15000000000000"}]}])
+        for port, settings in ((8001, {"SecurityGroups": [front]}), (8002, {})):
+            balancer = elb.create_load_balancer(Name=f"at{port}", **settings)["LoadBalancers"][0]["LoadBalancerArn"]
+            elb.create_listener(LoadBalancerArn=balancer, Protocol="HTTP", Port=port, DefaultActions=respond)
+        container = {"name": "idle", "image": container_images.make_image(tmp_path / "busybox"), "memory": 64, "command": ["sleep", "1000"]}
+        ecs.register_task_definition(family="own", networkMode="awsvpc", containerDefinitions=[container])
+        ecs.register_task_definition(family="host", networkMode="host", containerDefinitions=[{**container, "portMappings": [{"containerPort": 8090}]}])
+        site.start_tasks("b", taskDefinition="host")
+        yes, no, (member,) = (site.start_tasks(*names, taskDefinition="own", networkConfiguration={"awsvpcConfiguration": {
+            "subnets": ["subnet-us-east-1a"], "securityGroups": groups}}) for names, groups in (("ac", [admitted]), ("ac", [refused]), ("c", [])))
+
+        def answers(caller, port, address=shared):
+            return site.fetch(caller, address, port, timeout=0.5) == MARKER.decode()
+
+        for task in yes:
+            wait_until("it is admitted", lambda: answers(task, 8001) and answers(task, 8002))
+        assert not any(answers(task, 8001) for task in no)
+        wait_until("a host task sees the caller", lambda: seen_as(site, member, b, shared, 8090) == address_of(member))
+        with a.capture() as at_a, b.capture() as at_b:
+            for task in yes:
+                wait_until("it is admitted", lambda: answers(task, 8001) and answers(task, 8002))
+            wait_until("a machine is admitted", lambda: answers(c, 8002, b.address))
+        assert not is_readable(at_a + at_b)
+
+        a.plug(False)
+        wait_until("the other node answers", lambda: answers(yes[1], 8001))
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(bool(machines.missing()), reason=str(machines.missing()))
+def test_the_ports_of_plain_processes_are_encrypted(tmp_path):
+    with machines.Machines(tmp_path) as site:
+        a, b = site.machine("a"), site.machine("b")
+        site.managers(a)
+        site.workers(a, b, more=("--runtime", "process", "--process-user", "root"))
+        site.client().register_task_definition(family="plain", networkMode="host", containerDefinitions=[
+            {"name": "idle", "image": "none", "memory": 64, "command": ["sleep", "1000"], "portMappings": [{"containerPort": 8090}]}])
+        site.start_tasks("b", taskDefinition="plain")
+
+        def is_encrypted():
+            with b.capture() as frames:
+                exchange(site, a, b, b.address, 8090)
+            return not is_readable(frames)
+        wait_until("it is encrypted", is_encrypted)
+        b.agent.stop()
+        assert is_encrypted()
+
+        (tmp_path / "b/confined").unlink()  # As in a directory of the previous release.
+        b.agent.start()
+        wait_until("the doctor reports it", lambda: "kept the setting overlay = never" in doctor(site))
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(bool(machines.missing()), reason=str(machines.missing()))
 def test_an_upgraded_cluster_encrypts_once_all_tunnels_work(tmp_path):
     previous, blocked = released.program(), "table ip office { chain input { type filter hook input priority 0; udp dport 4514 drop; }; }"
 

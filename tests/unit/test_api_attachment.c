@@ -587,20 +587,26 @@ TEST(a_load_balancer_accepts_nothing_of_another_vpc)
                       front, autofree(make_group("usual", "")));
 }
 
-TEST(nodes_are_members_and_only_groups_that_refuse_someone_guard_their_listeners)
+/* The second row has encryption, for which the map has the ports of open listeners too. */
+TEST(nodes_are_members_and_only_groups_that_refuse_someone_guard_their_listeners, .rows = 2)
 {
-    const char *front = make_front("");
+    const bool is_encrypted = _i == 1;
+    const char *front;
     scope(map_free) Network__Map *open = NULL;
     scope(map_free) Network__Map *guarded = NULL;
     const Network__Node *node;
 
+    if (!is_encrypted)
+        world_reopen_at(LEVEL_TASK_ENCRYPTION - 1, set_up);
+    front = make_front("");
     free(make_listener(front, 80, make_targets()));
     open = map_since(NULL);
     ck_assert_uint_eq(open->layout->n_nodes, 2);
     node = open->layout->nodes[1];
     ck_assert_uint_eq(node->n_listeners, 2);
     ck_assert_str_eq(node->listeners[0]->address, "192.0.2.1");
-    ck_assert(!listener_is_guarded(node->listeners[0]) && !listener_is_guarded(node->listeners[1]));
+    ck_assert_int_eq(listener_is_guarded(node->listeners[0]), is_encrypted);
+    ck_assert_int_eq(listener_is_guarded(node->listeners[1]), is_encrypted);
     balancing_do("SetSecurityGroups", "{'LoadBalancerArn':'%s','SecurityGroups':['%s']}", front,
                  group);
     guarded = map_since(open);

@@ -207,7 +207,7 @@ TEST(only_a_long_wait_is_reported)
     ck_assert_uint_eq(count_problems(), 0);
 }
 
-TEST(a_worker_that_cannot_filter_serves_all_listeners)
+TEST(a_worker_that_cannot_filter_serves_listeners_on_loopback)
 {
     ck_assert_int_eq(filter_disable(scratch), 0);
     serve(100, two_listeners(true));

@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "server/base/mem.h"
-#include "server/model/network/shared_listeners.h"
 #include "server/model/task/task_network.h"
 #include "server/worker/network/routes/overlay.h"
 #include "server/worker/network/routes/overlay_report.h"
+#include "server/worker/network/routes/redirects.h"
 #include "server/worker/network/routes/route_plan.h"
 #include "tests/unit/cases.h"
 #include "tests/unit/peer_world.h"
@@ -215,42 +215,56 @@ TEST(too_many_ports_are_reported_with_the_smallest_gaps_closed)
     ck_assert_uint_eq(ports.list[ports.count - 1].last, UINT16_MAX);
 }
 
-#define FRONT_GROUP "sg-" VPC_USER_PREFIX "000000000001"
-#define TASKS_GROUP "sg-" VPC_USER_PREFIX "000000000002"
+/* Add a node that also listens at the floating address 192.0.2.80. */
+static const Network__Peer *add_floating_node(const char *address, uint32_t subnet,
+                                              Network__Overlay overlay)
+{
+    const Network__Peer *peer = add_peer((struct peer_spec){address, 24, overlay}, subnet);
+    Network__Listener *floating;
+    Network__Node *node;
+
+    add_listener(peer, address);
+    node = map->layout->nodes[map->layout->n_nodes - 1];
+    floating = (Network__Listener *)message_copy(&node->listeners[0]->base);
+    message_set_text(&floating->address, mem_string("192.0.2.80"));
+    node->listeners = mem_resize(node->listeners, 2, sizeof *node->listeners);
+    node->listeners[node->n_listeners++] = floating;
+    return peer;
+}
 
 static const struct {
-    const char *why, *cidr, *group_id, *other_address;
-    bool is_found;
-} shared_listeners[] = {
-    {"a group of tasks", "", TASKS_GROUP, "192.0.2.80", true},
-    {"tasks' addresses", "10.64.0.0/10", "", "192.0.2.80", true},
-    {"the address is not shared", "", TASKS_GROUP, "192.0.2.81", false},
-    {"machines are in the default group", "", DEFAULT_GROUP_ID, "192.0.2.80", false},
-    {"everyone", "0.0.0.0/0", "", "192.0.2.80", false},
-    {"an office", "203.0.113.0/24", "", "192.0.2.80", false},
+    const char *why;
+    Network__Overlay overlay;
+    bool is_node;
+    uint32_t answering;
+    const char *target;
+} redirected[] = {
+    {"the worker is a node", ALWAYS, true, THIRD_SUBNET, "192.0.2.1"},
+    {"only the last node answers", ALWAYS, false, THIRD_SUBNET, "192.0.2.3"},
+    {"none answers", ALWAYS, false, FIRST_SUBNET, "192.0.2.2"},
+    {"tasks keep their addresses without the overlay", AUTO, true, THIRD_SUBNET, NULL},
 };
 
-TEST(a_shared_listener_for_tasks_delays_encryption, .rows = ROWS(shared_listeners))
+TEST(calls_to_a_floating_address_go_to_a_node, .rows = ROWS(redirected))
 {
-    Network__Group *group = (Network__Group *)message_new(&network__group__descriptor);
+    const Network__Overlay overlay = redirected[_i].overlay;
+    const Network__Peer *own = redirected[_i].is_node
+                                   ? add_floating_node("192.0.2.1", FIRST_SUBNET, overlay)
+                                   : add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
+    scope(route_plan_free) struct route_plan routes = {0};
+    struct subnet_set answering = {0};
+    char text[CIDR_TEXT_BYTES];
 
-    group->id = mem_string(FRONT_GROUP);
-    group->ingress = allow_all_rules(&group->n_ingress);
-    message_set_text(&group->ingress[0]->cidr, mem_string(shared_listeners[_i].cidr));
-    message_set_text(&group->ingress[0]->group_id, mem_string(shared_listeners[_i].group_id));
-    map->layout->groups = mem_new(Network__Group *);
-    map->layout->groups[map->layout->n_groups++] = group;
-    add_listener(add_peer(at("192.0.2.1", 24), FIRST_SUBNET), "192.0.2.80");
-    add_listener(add_peer(at("192.0.2.2", 24), SECOND_SUBNET), shared_listeners[_i].other_address);
-    for (size_t i = 0; i < map->layout->n_nodes; i++) {
-        Network__Node *node = map->layout->nodes[i];
-
-        node->attachment = (Network__Attachment *)message_new(&network__attachment__descriptor);
-        node->attachment->group_ids = mem_new(char *);
-        node->attachment->group_ids[node->attachment->n_group_ids++] = mem_string(FRONT_GROUP);
+    add_floating_node("192.0.2.2", SECOND_SUBNET, overlay);
+    add_floating_node("192.0.2.3", THIRD_SUBNET, overlay);
+    subnet_set_add(&answering, redirected[_i].answering);
+    route_plan_build(map, own, &(struct interface_addresses){0}, &routes);
+    redirects_plan(map->layout, own, &answering, &routes);
+    ck_assert_msg(routes.redirect_count == !!redirected[_i].target, "%s", redirected[_i].why);
+    if (routes.redirect_count > 0) {
+        ck_assert_str_eq(ipv4_print(routes.redirects[0].shared, text), "192.0.2.80");
+        ck_assert_str_eq(ipv4_print(routes.redirects[0].node, text), redirected[_i].target);
     }
-    ck_assert_msg(!!layout_shared_listener_for_tasks(map->layout) == shared_listeners[_i].is_found,
-                  "%s", shared_listeners[_i].why);
 }
 
 SUITE(.set_up = peers_open, .tear_down = peers_close);

@@ -7,10 +7,13 @@
 #include "server/api/ec2/apply/change.h"
 #include "server/api/ec2/inventory/rules.h"
 #include "server/api/ec2/lookup.h"
+#include "server/api/ec2/map/map.h"
+#include "server/api/ec2/map/map_encryption.h"
 #include "server/api/ec2/map/map_write.h"
 #include "server/api/elbv2/balancer/own_group.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/tables_write.h"
+#include "server/base/text.h"
 #include "server/model/network/cidr.h"
 #include "server/model/network/worker_groups.h"
 #include "server/model/task/attributes.h"
@@ -75,6 +78,36 @@ int find_unfiltered_balancers(struct upgrade_search *search)
         scan.error = exposure_of(render->txn, render->settings, balancer, &exposure);
         if (exposure != EXPOSURE_UNCHANGED)
             upgrade_report(search, mem_format("load balancer %s", balancer->spec->name));
+    }
+    return err_up(scan.error);
+}
+
+/* ---- workers that cannot filter */
+
+/* A node without containers has no attribute for its filter. One that lacks root or nftables has no
+ * subnet either. */
+static bool serves_unfiltered(const State__Worker *worker, const Network__Peer *peer)
+{
+    const Ecs__Attribute *runtime = attribute_find(worker, "cais.runtime");
+
+    if (runtime && text_equals(runtime->value, "runc"))
+        return !attribute_find(worker, SECURITY_GROUPS_ATTRIBUTE);
+    return node_addresses_of(worker) && !peer->host->subnet;
+}
+
+int find_unfiltered_workers(struct upgrade_search *search)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->render->txn, &map_peer_table);
+    const Network__Peer *peer;
+
+    while (scan_next(&scan, &peer)) {
+        scope(worker_record_free) State__Worker *worker = NULL;
+        int r = table_worker(search->render->txn, peer->seq, &worker);
+
+        if (r != 0)
+            return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+        if (peer_is_remote(peer) && serves_unfiltered(worker, peer))
+            upgrade_report(search, mem_format("worker %s", worker->name));
     }
     return err_up(scan.error);
 }

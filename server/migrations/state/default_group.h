@@ -13,6 +13,7 @@ int keep_listeners_open(struct apply *a);
 int keep_ports_and_mounts_open(struct apply *a);
 
 /* Rows of describe.c. */
+int find_unfiltered_workers(struct upgrade_search *search);
 int find_unfiltered_balancers(struct upgrade_search *search);
 int find_unfiltered_ports(struct upgrade_search *search);
 int find_unfiltered_mounts(struct upgrade_search *search);

@@ -95,10 +95,14 @@ const struct upgrade_change upgrade_changes[] = {
     {LEVEL_TASK_RIGHTS, find_callers_without_task_rights,
      "whoever deploys it or runs commands in it needs the rights to what its tasks get",
      "If that use is intended, run"},
-    {LEVEL_TASK_RIGHTS, find_execution_roles_without_rights,
-     "its tasks do not start, even if a worker's own files have their secrets",
+    {LEVEL_TASK_RIGHTS, find_task_roles_without_rights,
+     "the setting unchecked-roles exempts its role, because its tasks would not start otherwise",
      "If that use is intended, run"},
     {LEVEL_SERVICE_ROLES, find_service_roles_without_rights, "its deployments are refused", "Run"},
+    {LEVEL_DEFAULT_GROUP, find_unfiltered_workers,
+     "it needs the setting require-filter=off to serve listeners and start containers, because it "
+     "cannot filter packets. Its upgrade writes that, so no security group applies there",
+     "Fix what `cais worker --check` reports on its machine (docs/reference/security-groups.md)."},
     {LEVEL_DEFAULT_GROUP, find_unfiltered_balancers,
      "the default security group filters its listeners, and a new group keeps them open to all",
      "To choose its clients yourself, give it a group of yours now, with `aws elbv2 "

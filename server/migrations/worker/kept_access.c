@@ -95,6 +95,11 @@ static char *value_in_use(const char *dir, const char *setting)
     /* Placement ignores the user, so another worker's service may move here and need root. */
     if (strcmp(setting, "process-user") == 0)
         return mem_string("root");
+    if (strcmp(setting, "require-filter") == 0)
+        return mem_string("off");
+    /* With only plain processes it had no overlay, which a firewall may therefore block. */
+    if (strcmp(setting, "overlay") == 0)
+        return mem_string("never");
     (void)task_dir_each(dir, add_use_of_task, &use); /* The worker then fails to open. */
     for (enum host_kind kind = 0; kind < HOST_KINDS && use.items.count > 0; kind++)
         if (strcmp(setting, host_access_setting(kind)) == 0)

@@ -1,11 +1,15 @@
 /*
- * Listeners at an address that several load balancer nodes share. The overlay does not lead there,
- * so the tasks of a worker that uses it arrive with their machine's address.
+ * Listeners at floating addresses, and at the address that load balancer nodes share.
  */
 #pragma once
 
+#include <stdbool.h>
+
 #include "proto/network.pb-c.h"
 
-/* Return such a listener whose security groups admit some tasks as tasks, and not everyone, or
- * NULL. The result points into `layout`. */
-const Network__Listener *layout_shared_listener_for_tasks(const Network__Layout *layout);
+/* If the node's listener is at such an address, return the same listener at the node's own address.
+ * Otherwise, and if the map lacks its port, return NULL. The result points into `node`. */
+const Network__Listener *node_own_listener(const Network__Node *node,
+                                           const Network__Listener *listener);
+
+bool layout_has_shared_listeners(const Network__Layout *layout);

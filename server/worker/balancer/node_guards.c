@@ -69,7 +69,7 @@ static void save_sockets(const struct node_guards *guards)
 struct screening {
     struct node *node;
     bool is_udp; /* Of the listeners that are being screened. */
-    bool can_filter, waits, has_rules;
+    bool can_filter, is_waived, waits, has_rules;
     struct buffer rules;
     size_t unguarded_count;
     char *problem; /* For the first address that was withheld. */
@@ -87,7 +87,8 @@ static bool is_in_force(struct screening *screening, const Network__Listener *so
 }
 
 /* A listener that gets its first groups stays open, as it would if their rules changed. */
-static bool may_open(struct screening *screening, const Balancer__Listener *listener, char *address)
+static bool may_open_guarded(struct screening *screening, const Balancer__Listener *listener,
+                             char *address)
 {
     struct node_guards *guards = &screening->node->guards;
     Network__Node *sockets = guards->sockets;
@@ -120,6 +121,30 @@ static bool may_open(struct screening *screening, const Balancer__Listener *list
     return true;
 }
 
+/* Without a filter, serve only what no other machine can reach, as in a lab. */
+static bool may_open_unfiltered(struct screening *screening, const Balancer__Listener *listener,
+                                char *address)
+{
+    if (loopback_contains(address) || strcmp(address, "::1") == 0)
+        return true;
+    screening->unguarded_count++;
+    if (!screening->problem) {
+        screening->node->guards.listener_seq = listener->seq;
+        screening->problem =
+            mem_format("this node has no packet filter to enforce the security groups of %s, so "
+                       "port %u stays closed: `cais worker --check` shows why",
+                       listener->load_balancer, listener->port);
+    }
+    return false;
+}
+
+static bool may_open(struct screening *screening, const Balancer__Listener *listener, char *address)
+{
+    if (screening->can_filter)
+        return !listener->is_guarded || may_open_guarded(screening, listener, address);
+    return screening->is_waived || may_open_unfiltered(screening, listener, address);
+}
+
 static void screen_extra_addresses(struct screening *screening, Balancer__Listener *listener)
 {
     size_t kept = 0;
@@ -137,22 +162,6 @@ static void screen_extra_addresses(struct screening *screening, Balancer__Listen
     listener->n_floating_addresses = kept;
 }
 
-/* Without a filter, serve only what no other machine can reach, as in a lab. */
-static bool may_open_unfiltered(struct screening *screening, const Balancer__Listener *listener)
-{
-    if (loopback_contains(listener->address))
-        return true;
-    screening->unguarded_count++;
-    if (!screening->problem) {
-        screening->node->guards.listener_seq = listener->seq;
-        screening->problem =
-            mem_format("this node has no packet filter to enforce the security groups of %s, so "
-                       "port %u stays closed: `cais worker --check` shows why",
-                       listener->load_balancer, listener->port);
-    }
-    return false;
-}
-
 /* Return how many listeners remain. */
 static size_t screen(struct screening *screening, Balancer__Listener **listeners, size_t count)
 {
@@ -161,14 +170,11 @@ static size_t screen(struct screening *screening, Balancer__Listener **listeners
     for (size_t i = 0; i < count; i++) {
         Balancer__Listener *listener = listeners[i];
 
-        if (listener->is_guarded &&
-            !(screening->can_filter ? may_open(screening, listener, listener->address)
-                                    : may_open_unfiltered(screening, listener))) {
+        if (!may_open(screening, listener, listener->address)) {
             message_free(&listener->base);
             continue;
         }
-        if (listener->is_guarded && screening->can_filter)
-            screen_extra_addresses(screening, listener);
+        screen_extra_addresses(screening, listener);
         listeners[kept++] = listener;
     }
     return kept;
@@ -190,8 +196,10 @@ static void set_withheld(struct node_guards *guards, char *problem)
 
 size_t node_withhold(struct node *node, Balancer__Configuration *next, bool waits)
 {
-    struct screening screening = {
-        .node = node, .can_filter = filter_has_listeners(node->guards.worker_dir), .waits = waits};
+    struct screening screening = {.node = node,
+                                  .can_filter = filter_has_listeners(node->guards.worker_dir),
+                                  .is_waived = filter_is_waived(node->guards.worker_dir),
+                                  .waits = waits};
     size_t listed_count = node->guards.sockets->n_listeners;
 
     next->n_listeners = screen(&screening, next->listeners, next->n_listeners);

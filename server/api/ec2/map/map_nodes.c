@@ -8,11 +8,13 @@
 #include "server/api/ec2/map/map.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/elbv2/nodes.h"
+#include "server/base/text.h"
 
 struct balancer {
     State__LoadBalancer *record;
     struct vpc_choice network; /* Borrows from the record. */
     char *path;                /* The name by which its listeners refer to it. */
+    bool is_encrypted;         /* It has groups, and the cluster encrypts tasks' traffic. */
 };
 
 struct nodes {
@@ -45,6 +47,9 @@ static int read_balancers(struct nodes *nodes)
         balancer = &nodes->balancers[nodes->balancer_count++];
         balancer->record = scan_take(&scan);
         balancer->path = balancer_path(record);
+        balancer->is_encrypted =
+            record->spec && record->spec->n_security_groups > 0 &&
+            nodes->layout->task_encryption == NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON;
         scan.error = vpc_choice_read(nodes->txn, balancer_vpc_names(record), &balancer->network);
     }
     return err_up(scan.error);
@@ -65,12 +70,22 @@ static void add_listener(Network__Node *node, const char *address, uint32_t port
     ADD(node, listeners, listener);
 }
 
+/* The overlay carries calls only to the ports that the map has, and nodes filter all of those. So
+ * with encryption the map also has the ports whose groups admit everyone. */
+static bool shows_port(const struct balancer *balancer, const Balancer__Listener *listener)
+{
+    return listener->is_guarded ||
+           (balancer->is_encrypted && !text_starts_with(listener->address, "127."));
+}
+
+/* Each listener's own address comes first (server/model/network/shared_listeners.h). */
 static void add_listeners(Network__Node *node, const struct balancer *balancer,
                           Balancer__Listener *const *served, size_t count, bool udp)
 {
     for (size_t i = 0; i < count; i++) {
         const Balancer__Listener *listener = served[i];
-        uint32_t port = listener->is_guarded ? listener->port : 0; /* listener_is_guarded() */
+        uint32_t port =
+            shows_port(balancer, listener) ? listener->port : 0; /* listener_is_guarded() */
 
         if (strcmp(listener->load_balancer, balancer->path) != 0)
             continue;

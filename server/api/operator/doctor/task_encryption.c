@@ -2,7 +2,6 @@
 
 #include <errno.h>
 
-#include "proto/codec/message.h"
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_encryption.h"
 #include "server/api/state/tables.h"
@@ -10,8 +9,6 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/model/network/cidr.h"
-#include "server/model/network/map_merge.h"
-#include "server/model/network/shared_listeners.h"
 
 #define TURN_OFF "To go without encryption, run `cais settings set task-encryption=off`."
 
@@ -57,7 +54,8 @@ static void inspect_peer(const struct search *search, const Network__Peer *peer,
 {
     static const struct finding_kind unrouted = {
         SEVERITY_RISK, "overlay",
-        "Run it as root, with containers or as a load balancer node (docs/reference/networks.md)."};
+        "Run it as root, with nftables and WireGuard, and without the setting overlay=never "
+        "(docs/reference/networks.md)."};
     static const struct finding_kind partial = {SEVERITY_RISK, "overlay",
                                                 "Upgrade it, and give it an IPv4 address."};
     static const struct finding_kind untried = {
@@ -99,24 +97,6 @@ static int inspect_peers(const struct search *search)
     return err_up(scan.error);
 }
 
-static int inspect_shared_listeners(const struct search *search)
-{
-    static const struct finding_kind kind = {
-        SEVERITY_RISK, "overlay",
-        "Let its security group admit the machines' addresses, or let the tasks call the load "
-        "balancer's nodes. Then set task-encryption to on. " TURN_OFF};
-    scope(map_free) Network__Map *map = (Network__Map *)message_new(&network__map__descriptor);
-    const Network__Listener *listener;
-    int r = map_add_layout(search->txn, false, map);
-
-    if (r == 0 && (listener = layout_shared_listener_for_tasks(map->layout)))
-        inspection_add(search->inspection, &kind, NULL,
-                       "with encryption, tasks that call the shared address %s:%u would appear as "
-                       "their machines, which its security groups may not admit",
-                       listener->address, listener->port);
-    return err_up(r);
-}
-
 static void inspect_setting(const struct search *search)
 {
     static const struct finding_kind waiting = {
@@ -148,9 +128,7 @@ int inspect_task_encryption(const struct render *render, Operator__Inspection *i
     if (r < 0 || !is_needed)
         return err_up(r);
     inspect_setting(&search);
-    if (search.wanted == NETWORK__TASK_ENCRYPTION__ENCRYPTION_OFF)
-        return 0;
-    if (search.actual != NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON)
-        r = inspect_shared_listeners(&search);
-    return err_up(r < 0 ? r : inspect_peers(&search));
+    return search.wanted == NETWORK__TASK_ENCRYPTION__ENCRYPTION_OFF
+               ? 0
+               : err_up(inspect_peers(&search));
 }

@@ -1,6 +1,7 @@
 #include "server/api/operator/doctor/upgrade.h"
 
 #include "server/migrations/state/host_access_users.h"
+#include "server/migrations/state/lacking_rights.h"
 
 void upgrade_report(const struct upgrade_search *search, char *subject)
 {
@@ -13,7 +14,8 @@ void upgrade_report(const struct upgrade_search *search, char *subject)
 
 int inspect_upgrade(const struct render *render, Operator__Inspection *inspection)
 {
-    int r = inspect_host_access_users(render->txn, inspection);
+    int r = inspect_host_access_users(render->txn, inspection)
+                ?: inspect_unchecked_roles(render, inspection);
 
     for (const struct upgrade_change *change = upgrade_changes; change->find && r == 0; change++)
         if (settings_are_before(render->settings, change->level))

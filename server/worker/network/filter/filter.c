@@ -326,12 +326,7 @@ static int refuse_custom_ids(const Network__Attachment *attachment, char **out_p
 
 int filter_require(const char *dir, char **out_problem)
 {
-    scope(map_free) Network__Map *map = NULL;
-
-    if (filter_is_on(dir))
-        return 0;
-    map = map_saved(dir);
-    if (map && (map->layout->n_machine_group_ids == 0 || layout_is_open(map->layout)))
+    if (filter_is_on(dir) || filter_is_waived(dir))
         return 0;
     *out_problem = mem_string("this worker has no packet filter to enforce the task's security "
                               "groups: `cais worker --check` shows why");

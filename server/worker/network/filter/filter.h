@@ -8,6 +8,7 @@
  *     node             exists while it may have load balancer listeners (filter_listeners.h)
  *     hosts/ID         the ports of a task in host mode
  *     applied          the kernel's rules. If absent, there are none; if empty, they are unknown
+ *   DIR/unfiltered   exists if the worker may serve without a filter
  *
  * A process that also locks the worker network must lock that first. All calls may block.
  */
@@ -43,6 +44,10 @@ int filter_disable(const char *dir);
 
 bool filter_is_on(const char *dir);
 
+/* Record whether the worker may serve without a filter (its setting require-filter). */
+int filter_set_waived(const char *dir, bool is_waived);
+bool filter_is_waived(const char *dir);
+
 /* Apply the differences. A NULL `map` means the saved one. With `verifies`, also restore what other
  * programs have removed. On FILTER_REFUSED the caller frees *out_problem. */
 int filter_update(const char *dir, const Network__Map *map, bool verifies, char **out_problem);
@@ -55,8 +60,8 @@ void filter_remove(const char *dir);
 
 /* ---- for a task */
 
-/* Refuse if the cluster's security groups apply to every task, and the worker does not filter. On
- * FILTER_REFUSED the caller frees *out_problem. */
+/* Refuse if the worker does not filter, unless that is waived. On FILTER_REFUSED the caller frees
+ * *out_problem. */
 int filter_require(const char *dir, char **out_problem);
 
 /* Wait until the saved map has everything that a new task's rules need. `attachment` may be NULL.

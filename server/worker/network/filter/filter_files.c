@@ -10,7 +10,9 @@
 #include "proto/codec/message.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/model/arn/arn.h"
+#include "server/system/directory_lock.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_draft.h"
 #include "server/worker/network/filter/filter_kernel.h"
@@ -21,6 +23,7 @@
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
+static const char waiver_name[] = "unfiltered";
 static const char worker_name[] = "worker", node_name[] = "node", hosts_name[] = "hosts";
 static const char applied_name[] = "applied";
 
@@ -106,6 +109,20 @@ int filter_disable(const char *dir)
 bool filter_is_on(const char *dir)
 {
     return exists(dir, worker_name);
+}
+
+int filter_set_waived(const char *dir, bool is_waived)
+{
+    scope(text_free) char *path = mem_format("%s/%s", dir, waiver_name);
+
+    if (is_waived)
+        return err_up(file_replace(path, text_bytes(""), 0600, FILE_NO_SYNC));
+    return unlink(path) < 0 && errno != ENOENT ? err_new(-errno) : 0;
+}
+
+bool filter_is_waived(const char *dir)
+{
+    return directory_has(dir, waiver_name);
 }
 
 int filter_read_worker(const char *dir, Network__Peer **out)

@@ -25,7 +25,7 @@ struct reconciler {
     char *dir, *table, *worker_id, *impairment;
     struct worker_groups groups;
     bool runs_containers, serves_balancers;
-    bool is_prepared;
+    bool is_waived, is_prepared;
     bool had_table;         /* As of the last round. */
     Network__Node *sockets; /* The node's, before the last update; NULL if there was none. */
     bool has_warned_of_listeners, has_warned_of_groups;
@@ -46,6 +46,8 @@ static int prepare(struct reconciler *reconciler)
     r = (reconciler->runs_containers || reconciler->serves_balancers) && !reconciler->impairment
             ? filter_enable(reconciler->dir, &worker, reconciler->serves_balancers)
             : filter_disable(reconciler->dir);
+    if (r == 0)
+        r = filter_set_waived(reconciler->dir, reconciler->is_waived);
     reconciler->is_prepared = r == 0;
     return err_up(r);
 }
@@ -209,6 +211,7 @@ struct map_reconciler filter_reconciler_open(const struct filter_reconciler_conf
     reconciler->table = filter_table_name(config->dir);
     reconciler->worker_id = mem_string(config->identity->worker_id);
     reconciler->impairment = mem_string(config->impairment);
+    reconciler->is_waived = config->is_waived;
     reconciler->runs_containers = config->runs_containers;
     reconciler->serves_balancers = config->serves_balancers;
     read_groups(config->identity, &reconciler->groups);

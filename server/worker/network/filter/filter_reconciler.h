@@ -15,6 +15,7 @@ struct filter_reconciler_config {
     bool runs_containers, serves_balancers;
     /* From filter_impaired(), if the worker runs containers or serves load balancers. */
     const char *impairment;
+    bool is_waived; /* The worker serves in spite of it. */
 };
 
 /* Call before tasks are started. May block. The reconciler's close() frees it. */

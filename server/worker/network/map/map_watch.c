@@ -7,6 +7,7 @@
 #include "server/base/mem.h"
 #include "server/base/must.h"
 #include "server/model/network/map_merge.h"
+#include "server/model/network/shared_listeners.h"
 #include "server/model/task/cluster_policies.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
@@ -189,7 +190,9 @@ static bool needs_pings(const struct map_watch *watch)
     const struct map_tasks *tasks = watch->config.tasks;
 
     return watch->map && cluster_policies_of(watch->map->layout).avoids_silent_machines &&
-           tasks->count > 0 && (tasks->uses_connect || watch->map->layout->n_virtual_services > 0);
+           tasks->count > 0 &&
+           (tasks->uses_connect || watch->map->layout->n_virtual_services > 0 ||
+            layout_has_shared_listeners(watch->map->layout));
 }
 
 static void update_needs(struct map_watch *watch)

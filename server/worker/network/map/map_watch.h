@@ -38,7 +38,7 @@ struct map_round {
     const Network__Peer *own;
     /* On the heap. Each reconciler sets its part, which is then reported to the leader. */
     Network__Host *host;
-    /* Known only while a task may use a virtual address or Service Connect. */
+    /* Known only while a task may use a virtual or floating address, or Service Connect. */
     struct silent_machines silent;
     struct port_ranges ports; /* The fixed host ports of the worker's tasks. */
     /* The first run or a periodic one: other programs may have changed the machine. */

@@ -7,7 +7,6 @@
 #include "proto/limits/ports.h"
 #include "server/base/mem.h"
 #include "server/machine_checks/tunnels.h"
-#include "server/model/network/shared_listeners.h"
 #include "storage/files/file.h"
 
 enum {
@@ -59,12 +58,10 @@ void overlay_report_ports(const struct port_ranges *ports, Network__Host *host)
     }
 }
 
-bool overlay_is_ready(const Network__Layout *layout, const struct route_plan *plan)
+bool overlay_is_ready(const struct route_plan *plan)
 {
     scope(buffer_fini) struct buffer tunnels = {0};
 
-    if (route_plan_count(plan, PEER_ROUTE_DIRECT) > 0 && layout_shared_listener_for_tasks(layout))
-        return false;
     tunnels_read(&tunnels);
     for (const struct peer_route *peer_route = plan->list; peer_route < plan->list + plan->count;
          peer_route++)

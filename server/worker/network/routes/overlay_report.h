@@ -19,4 +19,4 @@ struct port_ranges overlay_ports(const struct port_ranges *fixed);
 void overlay_report_ports(const struct port_ranges *ports, Network__Host *host);
 
 /* Return whether no call would fail if all routes of `plan` used the overlay. Blocks. */
-bool overlay_is_ready(const Network__Layout *layout, const struct route_plan *plan);
+bool overlay_is_ready(const struct route_plan *plan);

@@ -60,7 +60,7 @@ static bool is_loopback(const struct cidr *address)
                             : address->bytes[0] == IN_LOOPBACKNET;
 }
 
-static bool machine_has(const struct machine_addresses *machine, uint32_t address)
+bool machine_has_address(const struct machine_addresses *machine, uint32_t address)
 {
     for (size_t i = 0; i < machine->count; i++)
         if (machine->list[i] == address)
@@ -79,7 +79,7 @@ static void add_address(struct machine_addresses *machine, const char *text)
     uint32_t address;
 
     if (ipv4_parse(text, &address) && address != INADDR_ANY && address >> 24 != IN_LOOPBACKNET &&
-        !machine_has(machine, address))
+        !machine_has_address(machine, address))
         machine_add(machine, address);
 }
 
@@ -120,13 +120,18 @@ static int compare_seq(const void *key, const void *item)
     return (seq > other) - (seq < other);
 }
 
+struct peer_route *route_plan_find(const struct route_plan *route_plan, uint64_t seq)
+{
+    return bsearch(&seq, route_plan->list, route_plan->count, sizeof *route_plan->list,
+                   compare_seq);
+}
+
 static void add_nodes(const Network__Layout *layout, const Network__Peer *own,
                       struct route_plan *route_plan)
 {
     for (size_t i = 0; i < layout->n_nodes; i++) {
         const Network__Node *node = layout->nodes[i];
-        struct peer_route *peer_route = bsearch(&node->worker_seq, route_plan->list,
-                                                route_plan->count, sizeof *peer_route, compare_seq);
+        struct peer_route *peer_route = route_plan_find(route_plan, node->worker_seq);
 
         if (peer_route)
             add_node(&peer_route->machine, node);
@@ -140,14 +145,14 @@ static bool is_shared(const struct route_plan *route_plan, const struct peer_rou
 {
     for (const struct peer_route *other = route_plan->list;
          other < route_plan->list + route_plan->count; other++)
-        if (other != peer_route && machine_has(&other->machine, address))
+        if (other != peer_route && machine_has_address(&other->machine, address))
             return true;
-    return machine_has(&route_plan->machine, address);
+    return machine_has_address(&route_plan->machine, address);
 }
 
 /* It is unknown which of several nodes holds an address that they share, and the overlay would
  * always pick the same one. So such an address is reached outside the overlay, like any external
- * address. */
+ * address, except for tasks' calls to its listeners (redirects.h). */
 static void omit_shared_addresses(struct route_plan *route_plan)
 {
     struct machine_addresses *kept = mem_new_array(struct machine_addresses, route_plan->count);
@@ -256,6 +261,7 @@ void route_plan_free(struct route_plan route_plan)
     for (size_t i = 0; i < route_plan.count; i++)
         machine_free(route_plan.list[i].machine);
     free(route_plan.list);
+    free(route_plan.redirects);
     machine_free(route_plan.machine);
 }
 

@@ -34,13 +34,24 @@ struct peer_route {
     bool is_manual; /* The operator has a route into its subnet; see route_plan_mark_manual(). */
 };
 
+/* Tasks' calls to these ports at the address `shared` go to `node` (redirects.h). */
+struct redirect {
+    uint32_t shared, node;
+    struct port_range ports;
+    bool is_udp;
+};
+
 struct route_plan {
     uint32_t subnet; /* This worker's subnet; `machine` is its host. */
     struct machine_addresses machine;
     bool is_overlay_only;    /* No worker of this host has routes outside the overlay. */
     struct peer_route *list; /* In the order of the peers. */
     size_t count;
+    struct redirect *redirects;
+    size_t redirect_count;
 };
+
+bool machine_has_address(const struct machine_addresses *machine, uint32_t address);
 
 /* Find the subnets that tasks must not use because they overlap the workers' own networks. */
 void subnets_of_machines(const Network__Map *map, struct subnet_set *out);
@@ -57,6 +68,9 @@ void route_plan_add_ports(struct route_plan *route_plan, const struct port_range
 
 /* Mark the routes to these subnets as manually configured. */
 void route_plan_mark_manual(struct route_plan *route_plan, const struct subnet_set *manual);
+
+/* Return the route to the worker with this seq, or NULL. */
+struct peer_route *route_plan_find(const struct route_plan *route_plan, uint64_t seq);
 
 size_t route_plan_count(const struct route_plan *route_plan, enum peer_route_kind kind);
 

@@ -234,6 +234,23 @@ static void write_port_rules(const struct worker_net *net, const char *table_nam
     buffer_append(out, partners.base, partners.len);
 }
 
+static void write_redirects(const struct worker_net *net, const char *table_name,
+                            const struct route_plan *plan, struct buffer *out)
+{
+    char texts[2][CIDR_TEXT_BYTES];
+
+    if (plan->redirect_count > 0)
+        buffer_append_format(out,
+                             "add chain %s to_shared { type nat hook prerouting priority -100; }\n",
+                             table_name);
+    for (const struct redirect *each = plan->redirects;
+         each < plan->redirects + plan->redirect_count; each++)
+        buffer_append_format(
+            out, "add rule %s to_shared iifname \"%s\" ip daddr %s %s dport %u-%u dnat ip to %s\n",
+            table_name, net->name, ipv4_print(each->shared, texts[0]), each->is_udp ? "udp" : "tcp",
+            each->ports.first, each->ports.last, ipv4_print(each->node, texts[1]));
+}
+
 void route_rules_write_table(const struct worker_net *net, uint16_t port,
                              const struct route_plan *plan, struct buffer *out)
 {
@@ -245,6 +262,7 @@ void route_rules_write_table(const struct worker_net *net, uint16_t port,
     if (plan->is_overlay_only)
         buffer_append_format(out, overlay_only, name);
     write_port_rules(net, name, port, plan, out);
+    write_redirects(net, name, plan, out);
     write_machine(name, "own", &plan->machine, out);
     for (const struct peer_route *peer_route = plan->list; peer_route < plan->list + plan->count;
          peer_route++) {

@@ -21,6 +21,7 @@ void route_rules_write_peers(const struct worker_net *net, const struct route_pl
  *   * Containers reach other hosts through the overlay. Hosts reach each other's published ports
  *     and listeners only through it, and everything else outside it, so that managers and
  *     operators do not depend on it. Replies return the way that the request came.
+ *   * Containers' calls to shared addresses go to a node's own (redirects.h).
  *   * The overlay does not change the source address that a host sees.
  *   * TCP segments fit the overlay's MTU.
  *   * Other hosts and their tasks cannot reach this host's programs at its gateway address.

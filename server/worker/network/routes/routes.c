@@ -16,6 +16,7 @@
 #include "server/worker/network/network_range.h"
 #include "server/worker/network/routes/overlay.h"
 #include "server/worker/network/routes/overlay_report.h"
+#include "server/worker/network/routes/redirects.h"
 #include "server/worker/network/routes/route_apply.h"
 #include "server/worker/network/routes/route_rules.h"
 #include "server/worker/network/routes/routing.h"
@@ -24,7 +25,7 @@
 
 struct routes {
     char *dir, *zone, *address;
-    bool is_balancer_node;
+    bool is_balancer_node, has_processes;
     Network__Overlay overlay;
     uint16_t first_port;
     bool has_key;
@@ -172,12 +173,12 @@ static char *failure(const char *what, int r)
     return mem_format("%s: %s (%s)", what, strerror(-r), err_trace());
 }
 
-static int keep_for_balancer(const struct routes *routes, const struct worker_net *net,
-                             const struct route_plan *plan)
+/* Containers pin the network themselves. `user` is a folder in the worker's directory. */
+static int pin_for(const char *user, bool is_used, const struct worker_net *net)
 {
-    if (routes->is_balancer_node && plan->count > 0)
-        return err_up(range_pin(net, "balancer", "balancer"));
-    range_unpin(net, "balancer");
+    if (is_used)
+        return err_up(range_pin(net, user, user));
+    range_unpin(net, user);
     return 0;
 }
 
@@ -212,18 +213,20 @@ static char *run_round(struct routes *routes, const struct map_round *round, str
         !loopback_contains(routes->address))
         ports = overlay_ports(&round->ports);
     overlay_report_ports(&ports, round->host);
-    if (agreed == 0 && !loopback_contains(routes->address))
+    if (agreed == 0 && !loopback_contains(routes->address)) {
         route_plan_build(round->map, round->own, &local_addresses, &plan);
+        redirects_plan(round->map->layout, round->own, &round->silent.answering, &plan);
+    }
     route_plan_add_ports(&plan, &ports);
-    r = keep_for_balancer(routes, net, &plan);
+    r = pin_for("balancer", routes->is_balancer_node && plan.count > 0, net)
+            ?: pin_for("tasks", routes->has_processes && plan.count > 0, net);
     if (r < 0)
-        return failure("cannot retain the routes for the load balancers", r);
+        return failure("cannot retain the routes beyond the agent", r);
     problem = route_apply(&routes->applier, net, netlink, &segment,
                           (uint16_t)round->host->overlay_port, &plan);
     log_missing_routes(routes, &plan);
     round->host->is_overlay_ready = encryption == NETWORK__TASK_ENCRYPTION__ENCRYPTION_WHEN_READY &&
-                                    agreed == 0 && !problem &&
-                                    overlay_is_ready(round->map->layout, &plan);
+                                    agreed == 0 && !problem && overlay_is_ready(&plan);
     return problem;
 }
 
@@ -250,6 +253,7 @@ static void write_relevant(const struct map_round *round, struct buffer *out)
     map.complete = true; /* Without peers, a map must still differ from none. */
     append_packed(&map.base, out);
     buffer_append(out, round->ports.list, round->ports.count * sizeof *round->ports.list);
+    buffer_append(out, &round->silent.answering, sizeof round->silent.answering);
 }
 
 static char *reconcile(void *context, const struct map_round *round)
@@ -292,14 +296,28 @@ static bool has_drifted(void *context)
 
 /* ---- lifecycle */
 
-/* A load balancer node in a lab has no other hosts to reach. */
+/* Plain processes need routes only for encryption. Without WireGuard, having a subnet would cut
+ * them off. */
+static bool can_encrypt_processes(const struct routes_config *config)
+{
+    scope(text_free) char *why_not = NULL;
+
+    if (!config->has_processes || config->overlay == NETWORK__OVERLAY__OVERLAY_NEVER ||
+        !network_offers_routes(&why_not))
+        return false;
+    why_not = overlay_unavailable_reason();
+    return !why_not;
+}
+
+/* Without containers, a worker in a lab has no other hosts to reach. */
 static bool is_wanted(const struct routes_config *config)
 {
     scope(text_free) char *why_not = NULL;
 
-    if (!config->has_containers &&
-        (!config->is_balancer_node || loopback_contains(config->address)))
+    if (!config->has_containers && loopback_contains(config->address))
         return false;
+    if (!config->has_containers && !config->is_balancer_node)
+        return can_encrypt_processes(config);
     if (network_offers_routes(&why_not))
         return true;
     log_warning("network.no_routes reason=\"%s\"", why_not);
@@ -318,6 +336,7 @@ struct routes *routes_open(const struct routes_config *config)
     routes->zone = mem_string(config->zone);
     routes->address = mem_string(config->address);
     routes->is_balancer_node = config->is_balancer_node;
+    routes->has_processes = config->has_processes;
     routes->overlay = config->overlay;
     routes->first_port = config->overlay_port;
     routes->has_key = config->private_key != NULL;

@@ -18,6 +18,7 @@ struct routes;
 struct routes_config {
     const char *dir, *zone, *address; /* The worker's settings. Copied. */
     bool has_containers;
+    bool has_processes;    /* It runs only plain processes. */
     bool is_balancer_node; /* The worker is a load balancer node, whose HAProxy outlives the agent.
                             */
     Network__Overlay overlay;

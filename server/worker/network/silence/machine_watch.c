@@ -99,8 +99,10 @@ static void receive_answers(struct machine_watch *watch)
                                       ? find_machine(watch, ntohl(reply.ip.saddr) - 1)
                                       : NULL;
 
-        if (machine)
-            silence_answered(&machine->silence);
+        if (!machine)
+            continue;
+        watch->has_changed |= !machine->silence.has_answered;
+        silence_answered(&machine->silence);
     }
 }
 
@@ -191,11 +193,13 @@ bool machine_watch_take(struct machine_watch *watch, struct silent_machines *sil
         return false;
     watch->has_changed = false;
     silent->list = mem_resize(silent->list, watch->count + 1, sizeof *silent->list);
-    silent->count = 0;
+    *silent = (struct silent_machines){.list = silent->list};
     for (const struct machine *at = watch->machines; at < watch->machines + watch->count; at++)
         if (at->verdict != SILENCE_NONE)
             silent->list[silent->count++] =
                 (struct silent_machine){at->subnet, at->address, at->verdict == SILENCE_DEAD};
+        else if (at->silence.has_answered)
+            subnet_set_add(&silent->answering, at->subnet);
     return true;
 }
 

@@ -21,6 +21,6 @@ void machine_watch_close(struct machine_watch *watch);
 void machine_watch_use(struct machine_watch *watch, const Network__Map *map,
                        const Network__Peer *own);
 
-/* If a verdict has changed since the last call, replace *silent and return true. The caller frees
- * its list. */
+/* If a verdict has changed or a machine has first answered since the last call, replace *silent and
+ * return true. The caller frees its list. */
 bool machine_watch_take(struct machine_watch *watch, struct silent_machines *silent);

@@ -21,6 +21,8 @@ struct silent_machine {
 struct silent_machines {
     struct silent_machine *list;
     size_t count;
+    /* The subnets of the machines that do answer. One that never has is in neither. */
+    struct subnet_set answering;
 };
 
 /* Return the machine that has this address, or a task at it, or else NULL. */
