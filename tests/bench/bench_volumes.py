@@ -19,6 +19,8 @@ SECONDS = common.size(6, 1)  # Longer than the time between two rounds.
 BYTES, FILES = common.size(1 << 30, 1 << 24), common.size(50000, 100)
 CHANGED_PAGES, PAGE_BYTES = common.size(1000, 10), 8192
 DELAY_S = 10
+AS_NOBODY = ["unshare", "--map-user=65534", "--map-group=65534"]  # PostgreSQL refuses to run as root.
+SOCKET = f"@bench-{os.getpid()}"
 
 
 def output(*words, **more):
@@ -33,12 +35,12 @@ def rate_of(step):
 
 
 def pgbench(path):
-    control = [*volume_writer.AS_NOBODY, f"{volume_writer.POSTGRES}/pg_ctl", "-D", path, "-l", os.devnull]
-    client = ["pgbench", "-h", volume_writer.SOCKET, "-U", "postgres"]
+    control = [*AS_NOBODY, f"{volume_writer.POSTGRES}/pg_ctl", "-D", path, "-l", os.devnull]
+    client = ["pgbench", "-h", SOCKET, "-U", "postgres"]
     is_new = not path.exists()
     if is_new:
-        output(*volume_writer.AS_NOBODY, f"{volume_writer.POSTGRES}/initdb", "-D", path, "-U", "postgres")
-    output(*control, "-o", f"-k {volume_writer.SOCKET} -h ''", "start")
+        output(*AS_NOBODY, f"{volume_writer.POSTGRES}/initdb", "-D", path, "-U", "postgres")
+    output(*control, "-o", f"-k {SOCKET} -h ''", "start")
     try:
         if is_new:
             output(*client, "-i", "-s", common.size(10, 1))
@@ -68,7 +70,7 @@ def wait_copied(volume):
 
 
 def speeds(lab, rounds):
-    volume = volume_jobs.Volume(lab, "speeds", command="echo up; exec sleep 100000", standby=True)
+    volume = volume_jobs.Volume(lab, "speeds", standby_writers.image_of(lab), "echo up; exec sleep 100000", standby=True)
     root, plain = volume.serve().resolve(), lab.directory.parent / "plain"
     plain.mkdir()
     wait_copied(volume)
@@ -151,8 +153,9 @@ def outages(lab, rounds):
 
 def run(rounds):
     common.need("btrfs", "pgbench", "git", root=True)
+    common.need_containers()
     rounds = rounds or ROUNDS
-    with common.running_lab("volumes", "--workers", "3") as lab:
+    with common.running_lab("volumes", *standby_writers.LAB) as lab:
         figures = outages(lab, rounds) | speeds(lab, rounds)
         small = round_costs(lab, "small", BYTES // 10, FILES // 10, rounds)
         large = round_costs(lab, "large", BYTES, FILES, rounds)

@@ -6,11 +6,12 @@ import pathlib
 import shutil
 import signal
 
+import container_images
 import harness
 import volume_writer
 from harness import wait_until
 
-LAB = ("--workers", "3", "--runtime", "process")
+LAB = ("--workers", "3", "--runtime", "runc")
 Line = collections.namedtuple("Line", "kind number time")
 
 
@@ -18,7 +19,16 @@ def missing(engine="sqlite"):
     """Return why standby copies or the engine cannot be tried here, or None."""
     if os.geteuid() != 0 or "btrfs" not in pathlib.Path("/proc/filesystems").read_text():
         return "snapshots need root and btrfs"
-    return next((f"{program} is not installed" for program in ("btrfs", volume_writer.ENGINES[engine][1]) if not shutil.which(program)), None)
+    return container_images.missing() or harness.no_containers() or next((f"{program} is not installed" for program in ("btrfs", volume_writer.ENGINES[engine][1]) if not shutil.which(program)), None)
+
+
+def image_of(lab):
+    """Return an image for the programs in the machine's /usr."""
+    path = lab.directory.parent / "writer-image"
+    if not path.exists():
+        container_images.make_image(path, {"Env": ["PATH=/bin:/usr/bin:/usr/sbin"]}, [container_images.layer(
+            {"writer.py": pathlib.Path(volume_writer.__file__).read_text()}, {"lib": "usr/lib", "lib64": "usr/lib64"})])
+    return f"oci:{path}:latest"
 
 
 class Writer:
@@ -26,15 +36,20 @@ class Writer:
 
     def __init__(self, lab, name, engine="sqlite", **tags):
         self.lab, self.name, self.ecs = lab, name, lab.client()
-        self.journal = lab.directory.parent / f"{name}.journal"
+        self.journal = lab.directory.parent / "journals" / name
         self.volumes = [f"{name}-data", f"{name}-log"]
+        self.journal.parent.mkdir(exist_ok=True)
         self.journal.touch()
         self.ecs.create_cluster()
+        shared = {"scope": "shared", "autoprovision": True}
         self.ecs.register_task_definition(
-            family=name, volumes=[{"name": each, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}} for each in self.volumes],
-            containerDefinitions=[{"name": "main", "image": "none", "memoryReservation": 32,
-                                   "command": ["/usr/bin/python3", "-B", volume_writer.__file__, engine, str(self.journal)],
-                                   "mountPoints": [{"sourceVolume": each, "containerPath": "/" + each.split("-")[-1]} for each in self.volumes]}])
+            family=name, networkMode="none",
+            volumes=[*({"name": each, "dockerVolumeConfiguration": shared} for each in self.volumes),
+                     {"name": "usr", "host": {"sourcePath": "/usr"}}, {"name": "journal", "host": {"sourcePath": str(self.journal)}}],
+            containerDefinitions=[{"name": "main", "image": image_of(lab), "memoryReservation": 32,
+                                   "command": ["/usr/bin/python3", "/writer.py", engine, "/journal"],
+                                   "mountPoints": [{"sourceVolume": each, "containerPath": "/" + each.split("-")[-1], "readOnly": each == "usr"}
+                                                   for each in (*self.volumes, "usr", "journal")]}])
         self.ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=1,
                                 tags=[{"key": "cais:" + key.replace("_", "-"), "value": value} for key, value in tags.items()])
 

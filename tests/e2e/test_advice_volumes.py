@@ -1,4 +1,7 @@
-"""The advice about lost workers, volumes and members works when it is followed."""
+"""The advice about lost workers, volumes and members works when it is followed.
+
+The volumes have no standby copies. test_volume_standby.py follows the advice about those.
+"""
 import contextlib
 import itertools
 import json
@@ -9,7 +12,7 @@ import pytest
 import advice
 import harness
 from harness import wait_until
-from volume_cluster import ALONE, WRITE, VolumeCluster
+from volume_cluster import ALONE, WITHOUT_STANDBY, WRITE, VolumeCluster
 
 pytestmark = pytest.mark.skipif(not (shutil.which("restic") and shutil.which("rsync")), reason="restic or rsync is not installed")
 
@@ -44,7 +47,7 @@ class Site(VolumeCluster):
     def serve(self, name, *workers, **tags):
         """Run a task on each of these workers. Only the spare can take their place, once it is active."""
         self.ecs.register_task_definition(
-            family=name, volumes=[{"name": name, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}}],
+            family=name, volumes=[{"name": name, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True, **WITHOUT_STANDBY}}],
             containerDefinitions=[{"name": "main", "image": "none", "memory": 16, "command": ["sh", "-c", WRITE],
                                    "mountPoints": [{"sourceVolume": name, "containerPath": "/data"}]}])
         self.ecs.create_service(cluster="shop", serviceName=name, taskDefinition=name, desiredCount=len(workers), deploymentConfiguration=ALONE,

@@ -11,6 +11,7 @@ import time
 
 import pytest
 
+import advice
 import standby_writers
 import volume_jobs
 import volume_writer
@@ -54,18 +55,34 @@ def test_a_service_waits_for_its_dead_machine_until_the_command_that_it_shows(la
     writer.wait_copied()
     copied = writer.show()["standbyCopy"]["currentAt"]
     worker = writer.cut_power()
-    assert "cais volumes restore asked-data" in writer.cais("volumes", "show", "asked-data")
-    wait_until("the service says what it waits for", lambda: any(
-        "To continue from its standby copy" in event["message"] for event in lab.service("asked")["events"]))
+    terminal = advice.Terminal(lab.directory)
+    terminal.watch("services show asked")
+    terminal.show(terminal.follow("restore %s`. `cais volumes show %s`"))
     assert writer.starts() == []
     acknowledged = writer.lines()
-    assert "asked-log is restored" in writer.cais("volumes", "restore", "asked-data")
+    assert terminal.follow("%s with `cais volumes restore %s`.").count("is restored to its state") == 2
     writer.wait_moved(worker)
     assert writer.starts()[0][0] <= sum(line.time > copied for line in acknowledged)
     wait_all_back(lab)
     writer.wait_copied()
     assert writer.copies()[worker] == "superseded" and writer.standby() != worker
     assert last_number(lab.directory / worker / "volumes/asked-data") >= acknowledged[-1].number
+
+
+def test_the_services_own_advice_and_a_replacement_of_the_machine_continue_from_the_standby_copy(fresh_lab):
+    lab = fresh_lab
+    lab.up(*LAB)
+    writer = Writer(lab, "replaced")
+    writer.wait_copied()
+    worker = writer.cut_power()
+    terminal = advice.Terminal(lab.directory)
+    terminal.watch("services show replaced")
+    terminal.follow("writes, run `cais volumes restore %s`.")
+    writer.wait_moved(worker)
+    writer.wait_copied()
+    worker = writer.cut_power()
+    assert "continues from its standby copy" in writer.cais("machines", "replace", worker)
+    writer.wait_moved(worker)
 
 
 def test_with_the_tag_a_writer_that_is_cut_off_ends_before_its_successor_starts(lab, writers):
@@ -94,6 +111,9 @@ def test_a_deleted_volume_comes_back_and_a_return_to_an_earlier_state_can_be_und
     writer.cais("volumes", "remove", "undone-data", "--yes")
     wait_until("it is listed as deleted", lambda: any(
         line.startswith("undone-data") and line.endswith("yes") for line in writer.cais("volumes", "history").splitlines()))
+    terminal = advice.Terminal(lab.directory)
+    terminal.cais("volumes restore undone-data --to 30d")
+    assert "To return to one" in terminal.follow("%s: see `cais volumes history %.128s`")
     before_mistake = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     writer.cais("volumes", "restore", "undone-data", "--to", before_mistake)
     assert last_number(path()) == written

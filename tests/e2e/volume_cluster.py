@@ -6,10 +6,13 @@ import managers
 from harness import wait_until
 
 ALONE = {"minimumHealthyPercent": 0, "maximumPercent": 100}
+WITHOUT_STANDBY = {"labels": {"cais.standby": "off"}}
 WRITE = "echo $CAIS_TASK_ID >>data/starts; exec sleep 1000"
 
 
 class VolumeCluster(managers.Managers):
+    volume_options = {}
+
     def begin(self, *workers):
         self.more = ["--healthy-after-ms", 500]
         self.bootstrap()
@@ -36,7 +39,7 @@ class VolumeCluster(managers.Managers):
     def add_service(self, name, volume=None, command=WRITE, configuration=ALONE, **tags):
         """A service of one task, which appends its id to the volume's file `starts`."""
         self.ecs.register_task_definition(
-            family=name, volumes=[{"name": volume or name, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}}],
+            family=name, volumes=[{"name": volume or name, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True, **self.volume_options}}],
             containerDefinitions=[{"name": "main", "image": "none", "memory": 32, "command": ["sh", "-c", command],
                                    "mountPoints": [{"sourceVolume": volume or name, "containerPath": "/data"}]}])
         self.ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=1, deploymentConfiguration=configuration,

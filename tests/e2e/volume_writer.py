@@ -1,7 +1,7 @@
-"""A task that commits consecutive numbers to a database in its volumes: volume_writer.py ENGINE JOURNAL.
+"""A container's program that commits consecutive numbers to a database in its volumes: volume_writer.py ENGINE JOURNAL.
 
 It appends `opened N TIME` to JOURNAL if it finds the numbers up to N, or else `damaged ...`, and then `committed N TIME` after each commit.
-Its volumes are `data` and `log`. The servers have their write-ahead log in the second one.
+Its volumes are /data and /log. The servers have their write-ahead log in the second one.
 """
 import glob
 import os
@@ -13,11 +13,11 @@ import subprocess
 import sys
 import time
 
-DATA, LOG = (pathlib.Path(name).resolve() for name in ("data", "log"))
-AS_NOBODY = ["unshare", "--map-user=65534", "--map-group=65534"]  # PostgreSQL refuses to run as root.
+DATA, LOG = pathlib.Path("/data"), pathlib.Path("/log")
+USER = 1000  # PostgreSQL refuses to run as root.
+AS_USER = ["setpriv", f"--reuid={USER}", f"--regid={USER}", "--clear-groups"]
 POSTGRES = max(glob.glob("/usr/lib/postgresql/*/bin"), default="")
 PAUSE_S = 0.05  # Between two commits.
-SOCKET = f"@writer-{os.getpid()}"
 
 
 def run(*words, **more):
@@ -55,22 +55,24 @@ def numbers_in(query):
 
 
 def postgres():
-    set_up_once(lambda: run(*AS_NOBODY, f"{POSTGRES}/initdb", "-D", DATA / "pg", "-X", LOG / "wal", "-U", "postgres", "-k", "--no-sync"))
-    (DATA / "pg/pg_wal").unlink()  # A plain process has the volume at another path on each worker.
-    (DATA / "pg/pg_wal").symlink_to(LOG / "wal")
-    (DATA / "pg/postmaster.pid").unlink(missing_ok=True)
-    return numbers_in(serve([*AS_NOBODY, f"{POSTGRES}/postgres", "-D", DATA / "pg", "-k", SOCKET, "-h", "", "-c", "max_wal_size=32MB",
-                             "-c", "shared_buffers=16MB", "-c", "checkpoint_timeout=30s", "-c", "dynamic_shared_memory_type=mmap",
-                             "-c", "shared_memory_type=mmap"],
-                            ["psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-h", SOCKET, "-U", "postgres"]))
+    def create():
+        for path in (DATA / "pg", LOG / "wal"):
+            path.mkdir(0o700)
+            os.chown(path, USER, USER)
+        run(*AS_USER, f"{POSTGRES}/initdb", "-D", DATA / "pg", "-X", LOG / "wal", "-U", "postgres", "--data-checksums", "--no-sync")
+
+    set_up_once(create)
+    (DATA / "pg/postmaster.pid").unlink(missing_ok=True)  # In a new container, its pid may be that of any process.
+    return numbers_in(serve([*AS_USER, f"{POSTGRES}/postgres", "-D", DATA / "pg", "-k", "/tmp", "-h", "", "-c", "max_wal_size=32MB",
+                             "-c", "shared_buffers=16MB", "-c", "checkpoint_timeout=30s"],
+                            [f"{POSTGRES}/psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-h", "/tmp", "-U", "postgres"]))
 
 
 def mariadb():
-    options = ["--no-defaults", f"--datadir={DATA}/db", f"--innodb-log-group-home-dir={LOG}", "--innodb-log-file-size=8M", "--user=root"]
-    socket = f"--socket=/proc/{os.getpid()}/cwd/mariadb.socket"
-    set_up_once(lambda: (DATA / "db/test").mkdir(parents=True) or run("mariadbd", *options, "--bootstrap", input=""))
-    return numbers_in(serve(["mariadbd", *options, socket, "--skip-networking", "--skip-grant-tables", "--innodb-buffer-pool-size=16M"],
-                            ["mariadb", "--no-defaults", socket, "-Nn", "test"]))
+    server = ["mariadbd", "--no-defaults", f"--datadir={DATA}/db", f"--innodb-log-group-home-dir={LOG}", "--innodb-log-file-size=8M", "--user=root"]
+    set_up_once(lambda: (DATA / "db/test").mkdir(parents=True) or run(*server, "--bootstrap", input=""))
+    return numbers_in(serve([*server, "--socket=/tmp/socket", "--skip-networking", "--skip-grant-tables", "--innodb-buffer-pool-size=16M"],
+                            ["mariadb", "--no-defaults", "--socket=/tmp/socket", "-Nn", "test"]))
 
 
 def sqlite():

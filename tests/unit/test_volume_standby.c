@@ -344,6 +344,18 @@ TEST(a_lost_worker_is_waited_for_until_the_operator_restores)
     ck_assert_copies("w1:superseded w2:present");
 }
 
+TEST(a_task_from_before_the_tag_is_not_taken_for_fenced)
+{
+    call("TagResource", "{'resourceArn':'arn:aws:ecs:us-east-1:000000000000:service/default/db',"
+                        "'tags':[{'key':'cais:failover-after','value':'5'}]}");
+    ck_assert_done();
+    stop_task(id_of(1), "replaced");
+    lose_worker(W1);
+    w.now_ms += MINUTE_MS;
+    ck_assert_contains(described(), "'userCount':0");
+    ck_assert_uint_eq(lead(), 0);
+}
+
 TEST(a_worker_with_newer_data_does_not_become_the_target)
 {
     lose_worker(W1);

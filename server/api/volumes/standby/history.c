@@ -67,7 +67,7 @@ int history_compare(struct txn *txn, uint64_t worker_seq, const Volume__Inventor
 /* ---- finding a state */
 
 /* *out stays NULL unless the worker is a member of the cluster, or of any with a seq of 0. */
-static int read_keeper(struct txn *txn, uint64_t worker_seq, uint64_t cluster_seq,
+static int read_holder(struct txn *txn, uint64_t worker_seq, uint64_t cluster_seq,
                        State__Worker **out)
 {
     int r = table_worker(txn, worker_seq, out);
@@ -96,7 +96,7 @@ static int search_worker(void *context, struct txn *txn, uint64_t worker_seq)
                       &record);
 
     if (r == 0)
-        r = read_keeper(txn, worker_seq, search->volume->cluster_seq, &worker);
+        r = read_holder(txn, worker_seq, search->volume->cluster_seq, &worker);
     if (!worker || worker->silent_ms != 0)
         return r < 0 ? err_up(r) : WALK_CONTINUE;
     history = (const Volume__History *)record;
@@ -173,7 +173,7 @@ static int add_worker(void *context, struct txn *txn, uint64_t worker_seq)
     scope(worker_record_free) State__Worker *worker = NULL;
     const Volume__History *history;
 
-    scan.error = read_keeper(txn, worker_seq, listing->cluster_seq, &worker);
+    scan.error = read_holder(txn, worker_seq, listing->cluster_seq, &worker);
     while (worker && scan_next(&scan, &history)) {
         if (response->n_states == STATES_LISTED) {
             SET(response, truncated, true);

@@ -134,7 +134,8 @@ struct consent {
 };
 
 /* A held task on a lost worker stays live until its lease has expired, so a volume without users
- * has no writer. The tasks of other services are given up while they may still run. */
+ * has no writer, unless that had no lease. The tasks of other services are given up while they may
+ * still run. */
 static int add_service_consent(struct txn *txn, uint64_t service_seq, struct consent *consent)
 {
     scope(service_record_free) State__Service *service = NULL;
@@ -174,7 +175,8 @@ static int add_volume_consent(struct txn *txn, uint64_t volume_seq, struct conse
         return r > 0 ? 0 : err_up(r);
     source = sites_find(&sites, volume->standby->source_seq);
     consent->is_refused |= job_blocking_user(&sites) || !source || !source->worker ||
-                           source->worker->silent_ms == 0 || !was_current(volume, source->worker);
+                           !source->copy->is_fenced || source->worker->silent_ms == 0 ||
+                           !was_current(volume, source->worker);
     return 0;
 }
 

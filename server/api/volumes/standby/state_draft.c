@@ -93,7 +93,7 @@ static int draft_group(struct txn *txn, const struct terms *terms, bool is_alone
 }
 
 /* *out stays NULL unless the volume has a standby copy on a worker that `name` allows. */
-static int read_keeper(struct txn *txn, const Volume__Volume *volume, const char *name,
+static int read_holder(struct txn *txn, const Volume__Volume *volume, const char *name,
                        State__Worker **out)
 {
     int r =
@@ -109,15 +109,15 @@ static int read_keeper(struct txn *txn, const Volume__Volume *volume, const char
 int state_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request,
                      const struct job_fit *fit, struct job_draft *draft)
 {
-    scope(worker_record_free) State__Worker *keeper = NULL;
+    scope(worker_record_free) State__Worker *holder = NULL;
     const bool is_named = request->worker && *request->worker;
-    int r = request->to_pool ? 0 : read_keeper(txn, draft->volume, request->worker, &keeper);
+    int r = request->to_pool ? 0 : read_holder(txn, draft->volume, request->worker, &holder);
 
-    if (keeper &&
+    if (holder &&
         (is_named ? !*draft->volume->standby->problem : standby_follows_drain(draft->volume)))
         return err_up(draft_group(txn,
                                   &(struct terms){.kind = VOLUME__JOB_KIND__JOB_MOVE,
-                                                  .worker_id = keeper->id,
+                                                  .worker_id = holder->id,
                                                   .fit = fit},
                                   false, draft));
     if (r == 0 && request->to_standby)
@@ -130,31 +130,31 @@ int state_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request
 static int draft_return(struct txn *txn, const Operator__RestoreVolumeRequest *request,
                         struct job_draft *draft)
 {
-    scope(worker_record_free) State__Worker *keeper = NULL;
+    scope(worker_record_free) State__Worker *holder = NULL;
     struct terms terms = {.kind = VOLUME__JOB_KIND__JOB_RESTORE};
     struct found_state found;
     int r = history_find(txn, draft->volume, 0, (uint64_t)request->time, &found);
 
     if (r == 0 && found.worker_seq)
-        r = table_worker(txn, found.worker_seq, &keeper);
+        r = table_worker(txn, found.worker_seq, &holder);
     if (r < 0)
         return err_up(r);
-    if (!keeper)
+    if (!holder)
         refuse(draft, terms.kind,
                mem_format("no connected worker has %s: see `cais volumes history %.128s`",
                           found.oldest_ms ? "a state that old" : "a state of it",
                           draft->volume->name));
     else if (volume_is_pooled(draft->volume))
         refuse(draft, terms.kind, mem_string("it is in the pool: move it to a worker first"));
-    else if (names_other_worker(request->worker, keeper))
+    else if (names_other_worker(request->worker, holder))
         refuse(draft, terms.kind,
                mem_format("that state is on worker \"%s\": name no worker, and move the volume "
                           "afterwards",
-                          keeper->name));
+                          holder->name));
     if (draft->job)
         return 0;
-    terms.worker_id = keeper->id;
-    terms.worker_seq = keeper->seq;
+    terms.worker_id = holder->id;
+    terms.worker_seq = holder->seq;
     terms.time_ms = found.state_ms;
     return err_up(draft_group(txn, &terms, request->alone, draft));
 }
@@ -178,7 +178,7 @@ static int prefers_standby(struct txn *txn, const Operator__RestoreVolumeRequest
 int state_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *request,
                         const struct job_fit *fit, struct job_draft *draft)
 {
-    scope(worker_record_free) State__Worker *keeper = NULL;
+    scope(worker_record_free) State__Worker *holder = NULL;
     struct terms terms = {.kind = VOLUME__JOB_KIND__JOB_RESTORE,
                           .fit = request->automatic ? fit : NULL};
     bool is_preferred = false;
@@ -186,11 +186,11 @@ int state_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *r
 
     if (request->has_time)
         return err_up(draft_return(txn, request, draft));
-    r = read_keeper(txn, draft->volume, request->worker, &keeper);
-    if (keeper)
+    r = read_holder(txn, draft->volume, request->worker, &holder);
+    if (holder)
         r = prefers_standby(txn, request, draft->volume, &is_preferred);
     if (is_preferred) {
-        terms.worker_id = keeper->id;
+        terms.worker_id = holder->id;
         return err_up(draft_group(txn, &terms, false, draft));
     }
     if (r == 0 && request->automatic)

@@ -115,8 +115,8 @@ static void report_harm(void *context, const struct harm *harm)
         [HARM_INTERRUPTED] = {"would be down until it is replaced, since it runs nowhere else",
                               "Run at least two tasks, in different zones."},
         [HARM_HELD] = {"would be down until the zone returns, since it is held by the volume ",
-                       "`cais volumes restore` would continue from its standby copy. To have that "
-                       "done by itself, tag the service cais:failover-after=30."},
+                       "You could then continue from its standby copy. To have that done by "
+                       "itself, tag the service cais:failover-after=30."},
         [HARM_EMPTY_VOLUME] = {"would start elsewhere without the data of the volume ",
                                "If the data matters, tag the service cais:volumes=hold."},
         [HARM_NEVER_REPLACED] = {"would be down until the zone returns: cais:lost-after is never",
