@@ -49,9 +49,14 @@ static void set_up(void)
 {
     scratch_make();
     argv[2] = RECEIVE SEND_PORT;
-    runner = step_runner_new(&(struct step_runner_config){scratch, "127.0.0.1", NULL, "/bin/sh",
-                                                          argv, count_start, is_in_use, discard,
-                                                          NULL, ROUND_MS, NULL});
+    runner = step_runner_new(&(struct step_runner_config){.dir = scratch,
+                                                          .address = "127.0.0.1",
+                                                          .path = "/bin/sh",
+                                                          .argv = argv,
+                                                          .credentials = count_start,
+                                                          .is_in_use = is_in_use,
+                                                          .discard = discard,
+                                                          .round_ms = ROUND_MS});
 }
 
 static void tear_down(void)

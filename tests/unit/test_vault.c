@@ -161,3 +161,5 @@ TEST(only_an_abandoned_draft_is_tidied_away)
     vault_tidy(dirs[0], FOLDER, false, clock_wall_ms() + 2 * HOUR_MS);
     ck_assert(exists("1"));
 }
+
+SUITE(.set_up = set_up, .tear_down = tear_down);
