@@ -73,6 +73,7 @@ TEST(an_event_warns_of_a_volume_that_fargate_does_not_track)
     json_auto_t *json = NULL;
     scope(text_free) char *events = NULL;
 
+    world_reopen_at(4, set_up); /* Later, such a service must accept that with a tag. */
     do_ok("CreateCluster", "{\"clusterName\":\"mine\"}");
     do_ok("RegisterTaskDefinition",
           "{\"family\":\"db\",\"cpu\":\"256\",\"memory\":\"512\",\"requiresCompatibilities\":["

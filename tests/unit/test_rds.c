@@ -141,6 +141,7 @@ TEST(an_instance_has_backups_without_a_setting_from_level_5_on)
     assert_has(call("DescribeDBInstances", NEW_DB), "\"BackupRetentionPeriod\":1");
     world_reopen_at(4);
     create_cluster("default");
+    join_worker(1, "us-east-1a", "plain");
     assert_has(call("CreateDBInstance", NEW ",'BackupRetentionPeriod':7"), "rds-backups");
     change("CreateDBInstance", NEW);
     world_raise_level(5);
@@ -251,7 +252,7 @@ TEST(changes_reach_the_task_definition)
 static void create_another(void)
 {
     subject = "new";
-    change("CreateDBInstance", NEW);
+    change("CreateDBInstance", NEW ",'BackupRetentionPeriod':0");
     run_task();
     run_task();
 }
