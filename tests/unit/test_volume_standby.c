@@ -344,6 +344,17 @@ TEST(a_lost_worker_is_waited_for_until_the_operator_restores)
     ck_assert_copies("w1:superseded w2:present");
 }
 
+TEST(only_a_backup_that_is_clearly_newer_is_preferred, .rows = 2)
+{
+    w.now_ms += _i == 0 ? 20 * 1000 : 2 * MINUTE_MS;
+    call("BackupVolume", "{'name':'data'," PLAN "}");
+    run_to_end();
+    lose_worker(W1);
+    call("RestoreVolume", "{'name':'data'}");
+    ck_assert_done();
+    ck_assert_int_eq(data()->job->from_state, _i == 0);
+}
+
 TEST(a_task_from_before_the_tag_is_not_taken_for_fenced)
 {
     call("TagResource", "{'resourceArn':'arn:aws:ecs:us-east-1:000000000000:service/default/db',"

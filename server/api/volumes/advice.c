@@ -1,6 +1,7 @@
 #include "server/api/volumes/advice.h"
 
 #include "server/api/render.h"
+#include "server/api/volumes/standby/standby.h"
 #include "server/base/text.h"
 
 struct advice {
@@ -38,7 +39,8 @@ static char *recovery_of(const struct advice *advice, const Operator__VolumeCopy
     const Operator__VolumeCopy *standby = volume->standby_copy;
 
     if (volume->usable_count <= is_usable && standby &&
-        !(volume->backup_plan && volume->backed_up_at > standby->current_at)) {
+        !(volume->backup_plan &&
+          standby_is_outdated((uint64_t)standby->current_at, (uint64_t)volume->backed_up_at))) {
         scope(text_free) char *age = volume_age_text(standby->current_at, advice->now_ms);
 
         return mem_format("continue from the standby copy on %s with `cais volumes restore %s`. "

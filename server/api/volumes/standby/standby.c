@@ -43,7 +43,7 @@ bool standby_is_best_left(const struct sites *sites)
     const Volume__Backup *backup = sites->volume->backup_plan ? sites->volume->backup : NULL;
 
     return source && (!source->is_connected || !copy_is_usable(source->copy)) &&
-           !(backup && backup->time_ms > sites->volume->standby->current_ms);
+           !(backup && standby_is_outdated(sites->volume->standby->current_ms, backup->time_ms));
 }
 
 /* ---- groups */

@@ -22,7 +22,14 @@ static inline bool standby_exists(const Volume__Volume *volume)
     return volume->standby && volume->standby->current_ms != 0;
 }
 
-/* Return whether it has one that is not older than its backup, and its own copy is gone or on a
+/* Return whether a backup has newer data than a standby copy. The copy may be newer than its last
+ * report says, and only it is of the same instant as the rest of its group. */
+static inline bool standby_is_outdated(uint64_t current_ms, uint64_t backup_ms)
+{
+    return backup_ms > current_ms + STANDBY_CURRENT_MS;
+}
+
+/* Return whether it has one that its backup does not outdate, and its own copy is gone or on a
  * worker that is not connected. */
 bool standby_is_best_left(const struct sites *sites);
 

@@ -8,8 +8,7 @@
 
 enum { EVERY_S = 3600, KEPT_SNAPSHOTS = 7 * 24 };
 
-/* A database has backups of its own, and a service that is not held by its volume can do without.
- */
+/* A database has backups of its own, and a service that ignores its volumes can do without. */
 static int is_data_of_service(struct txn *txn, const Volume__Volume *volume, const char *name,
                               bool *out)
 {
@@ -24,7 +23,7 @@ static int is_data_of_service(struct txn *txn, const Volume__Volume *volume, con
         r = table_settings(txn, &settings);
     *out = !service ||
            (r == 0 && !database &&
-            (volume_is_pooled(volume) || policy_of_service(settings, service) == VOLUMES_HOLD));
+            (volume_is_pooled(volume) || policy_of_service(settings, service) != VOLUMES_ANY));
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -43,7 +42,8 @@ static int is_lasting_volume(struct txn *txn, const Volume__Volume *volume, bool
         if (copy_is_usable(copy))
             only = scan_take(&scan);
     }
-    if (scan.error < 0 || !only || only->state != VOLUME__COPY_STATE__COPY_PRESENT)
+    if (scan.error < 0 || !only || only->is_cache ||
+        only->state != VOLUME__COPY_STATE__COPY_PRESENT)
         return err_up(scan.error);
     return err_up(is_data_of_service(txn, volume, only->service, out));
 }
