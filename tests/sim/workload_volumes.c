@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/limits/volumes.h"
 #include "server/api/render.h"
 #include "server/api/volumes/apply.h"
 #include "server/api/volumes/inventory.h"
@@ -189,9 +190,29 @@ static void add_erasure(struct txn *txn, Volume__Report *report)
         report->erased_file_system = mem_string(deleted->id + strlen(EFS_DELETED));
 }
 
+/* Rounds that find all well are reported as seldom as by an idle worker. A driven cluster waits for
+ * an end of all commands, so there they are not repeated at all. */
+static bool has_round_news(const struct world *world, struct txn *txn, const State__Worker *worker,
+                           const Volume__Report *report)
+{
+    for (size_t i = 0; i < report->n_rounds; i++) {
+        const Volume__RoundResult *round = report->rounds[i];
+        scope(volume_record_free) Volume__Volume *volume = NULL;
+        const Volume__Standby *known;
+
+        must_do(table_volume_by_name(txn, worker->cluster_seq, round->volumes[0], &volume) >= 0);
+        known = volume ? volume->standby : NULL;
+        if (known && (strcmp(known->problem, round->problem) != 0 ||
+                      (round->current_ms > known->current_ms + LIMIT_STANDBY_REPORT_MS &&
+                       (known->current_ms == 0 || !world->plan.is_driven))))
+            return true;
+    }
+    return false;
+}
+
 /* Takes ownership of `report`. */
-static void submit_if_new(struct sim_manager *leader, struct txn *txn, const State__Worker *worker,
-                          Volume__Report *report)
+static void submit_if_new(const struct world *world, struct sim_manager *leader, struct txn *txn,
+                          const State__Worker *worker, Volume__Report *report)
 {
     scope(copy_edits_fini) struct copy_edits edits = {0};
     struct call *call;
@@ -200,8 +221,8 @@ static void submit_if_new(struct sim_manager *leader, struct txn *txn, const Sta
     must_succeed(inventory_compare(txn, worker, report->inventory, 0, &edits));
     must_succeed(history_compare(txn, worker->seq, report->inventory, &has_news));
     add_erasure(txn, report);
-    if (edits.count == 0 && !has_news && report->n_results == 0 && report->n_rounds == 0 &&
-        !*report->erased_file_system) {
+    if (edits.count == 0 && !has_news && report->n_results == 0 &&
+        !has_round_news(world, txn, worker, report) && !*report->erased_file_system) {
         message_free(&report->base);
         return;
     }
@@ -242,7 +263,7 @@ static void exchange(struct workload *workload, struct sim_worker *worker, struc
         table_worker(txn, seq, &record) != 0)
         return;
     if (syncer->report)
-        submit_if_new(leader, txn, record, steal(syncer->report));
+        submit_if_new(workload->world, leader, txn, record, steal(syncer->report));
     if (syncer->response)
         syncer->report = execute(workload, worker, syncer->response, manager_wall_ms(leader));
     message_free((ProtobufCMessage *)syncer->response);
