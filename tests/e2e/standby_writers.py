@@ -123,7 +123,7 @@ class Writer:
         """Return the name of its worker, once the managers have lost it."""
         worker = self.worker()
         self.lab.cais("inject", "outage", worker)
-        wait_until(f"{worker} is lost", lambda: any(copy["workerState"] == "lost" for copy in self.show()["copies"]))
+        wait_until(f"{worker} is lost", lambda: any((copy["worker"], copy["workerState"]) == (worker, "lost") for copy in self.show()["copies"]))
         return worker
 
     def remove_old_copies(self):

@@ -89,7 +89,8 @@ def git():
 
     def commit(n):
         blob = command("hash-object", "-w", "--stdin", input=str(n)).strip()
-        tree = command("mktree", input=f"100644 blob {blob}\tnumber\n").strip()
+        command("update-index", "--add", "--cacheinfo", f"100644,{blob},number")
+        tree = command("write-tree").strip()  # mktree would not sync it.
         command("update-ref", "HEAD", command("commit-tree", tree, *(["-p", "HEAD"] if n else []), "-m", n).strip())
         run("sync", DATA / "git/refs/heads")
 

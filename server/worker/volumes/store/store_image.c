@@ -26,8 +26,11 @@
 #define LABEL "cais-store"
 
 /* Like ext4, the store has no checksums of data. With them, a program that changes its buffer
- * during a write with O_DIRECT makes the file unreadable. */
-#define MOUNT_OPTIONS "nodatasum,discard=async"
+ * during a write with O_DIRECT makes the file unreadable.
+ *
+ * Also like ext4, an fsync() makes all earlier links and renames durable. Programs such as git rely
+ * on that, and btrfs's tree log would keep a later name and lose an earlier one. */
+#define MOUNT_OPTIONS "nodatasum,notreelog,discard=async"
 
 enum { MIB = 1 << 20, FORMAT_TIMEOUT_MS = 10 * 60 * 1000 };
 
