@@ -643,7 +643,7 @@ const struct flag worker_flags[] = {
     {"allow-capabilities", "NAME,…",
      "with --runtime runc: capabilities that tasks may add to Docker's default 14, or all [none]",
      FIELD(allow[HOST_CAPABILITY])},
-    {"allow-image-paths", "PATH,…",
+    {"allow-image-paths", "PATHS",
      "with --runtime runc: paths (including everything below them) of oci: and docker-archive: "
      "images that tasks may use although not every user may read them, or all [none]",
      FIELD(images.allowed_paths)},

@@ -103,8 +103,9 @@ def test_web_has_too_few_tasks(cluster, firing, tmp_path):
     acm.request_certificate(DomainName="example.com")
     wait_until("the certificates are counted", lambda: "cais_acm_certificate_failed_attempts" in page(cluster, leader))
     there = set(re.findall(r"(?m)^cais_\w+", page(cluster, leader)))
-    # The others exist only while a volume is in trouble (test_volume_*.py), or with a replicated DB instance (unit.rds_replicas).
-    assert set(re.findall(r"cais_(?!db_|volume_|service_tasks_waiting)\w+", RULES)) <= there
+    # The others exist only while a volume is in trouble (test_volume_*.py), with a replicated pool (test_replicated_pool.py),
+    # or with a replicated DB instance (unit.rds_replicas).
+    assert set(re.findall(r"cais_(?!db_|pool_|volume_|service_tasks_waiting)\w+", RULES)) <= there
     for name in cluster.children:
         done = subprocess.run(["promtool", "check", "metrics"], input=page(cluster, name), capture_output=True, text=True, timeout=harness.HANG_S)
         # That metric mirrors CloudWatch's DaysToExpiry. The value is also exported in seconds.

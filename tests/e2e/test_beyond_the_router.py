@@ -177,9 +177,7 @@ def test_a_load_balancer_reaches_a_published_port(world):
 
 def test_the_address_that_nodes_share_is_reached_where_it_is(world):
     await_answer(world.on_a, lambda: world.site.fetch(world.pooled, SHARED, 8000))
-    assert world.site.fetch(world.on_b, SHARED, 8000, timeout=0.5) is None, "outside the overlay, a task calls as its machine"
-    admit(world.ec2, world.front, 8000, f"{world.b.address}/32")
-    await_answer(world.on_a, lambda: world.site.fetch(world.on_b, SHARED, 8000))
+    await_answer(world.on_a, lambda: world.site.fetch(world.on_b, SHARED, 8000))  # The group admits the task, and not its machine.
 
 
 def test_ipv6_passes_the_overlay(world):

@@ -52,6 +52,7 @@ workers drain: w1
 workers activate: w1
 workers reclaim: w2
 volumes list:
+volumes history:
 addresses add: 192.0.2.100
 addresses list:
 addresses remove: 192.0.2.100

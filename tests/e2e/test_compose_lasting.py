@@ -333,7 +333,7 @@ def deploy_with(version, project):
                    env_file="app.env", secrets=["key"], stop_signal="SIGINT", pull_policy="missing", container_name="front", user="www",
                    healthcheck={**HEALTHY, "interval": "1s", "retries": 30}, networks=["default", "back"], extra_hosts=["far:192.0.2.7"],
                    depends_on={"migrate": {"condition": "service_completed_successfully"}}),
-        "db": box(volumes=["data:/data", "./missing:/more"], restart="on-failure:3", expose=[5432], networks={"back": {"aliases": ["sql"]}}),
+        "db": box(volumes=["data:/data:ro", "./missing:/more"], restart="on-failure:3", expose=[5432], networks={"back": {"aliases": ["sql"]}}),
         "agent": box(deploy={"mode": "global"}),
         "migrate": {"image": "$IMAGE", "command": "true"},
         "seed": {"image": "$IMAGE", "command": "sh -c 'echo row >>/data/rows'", "volumes": ["data:/data"], "restart": "no"},

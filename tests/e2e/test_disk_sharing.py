@@ -84,7 +84,8 @@ def test_only_the_task_that_fills_the_disk_is_stopped(site, disk):
 
 def test_the_manager_accepts_changes_after_a_shared_volume_has_filled_the_disk(site, disk):
     task = run(site, "stateful", FILL.format("/data"), mounts=[{"sourceVolume": "data", "containerPath": "/data"}],
-               volumes=[{"name": "data", "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}}])
+               volumes=[{"name": "data", "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True,
+                                                                       "labels": {"cais.standby": "off"}}}])  # The store would leave a margin.
     wait_until("the disk is full", lambda: free_bytes(disk) < 1 << 20)
     secrets = site.client("secretsmanager")
     for number in range(150):  # More than the reserve holds.
