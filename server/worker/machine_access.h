@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 #include "server/model/doctor/findings.h"
 
 struct worker_options;

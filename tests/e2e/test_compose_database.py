@@ -116,7 +116,7 @@ def test_the_line_carries_a_running_database_over(lab, shop):
     assert f"`{KEY}: true` under the service db" in single["advice"][0] and single["risks"][0].startswith("db is down until")
     shop.visitor.wait_served()
     # The worker that the scheduler chose first must not have the data by chance.
-    moved = lab.run_cais("volumes", "move", "shop_data", "w2" if single["risks"][0].endswith("w3") else "w3", "--dir", lab.directory)
+    moved = lab.run_cais("volumes", "move", "shop_data", "--dir", lab.directory)
     assert moved.returncode == 0, moved.stderr
     shop.visitor.wait_served()
     assert "keep that in `volumes`" in shop.define(**{KEY: True}, volumes=[]).fails()

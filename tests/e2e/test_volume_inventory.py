@@ -43,7 +43,7 @@ def test_a_volume_is_listed_with_its_size_and_user_until_it_is_removed(cluster):
     task, _ = cluster.wait_running("db")
     wait_until("its size is known", lambda: (cluster.metric("cais_volume_size_bytes", volume="pg") or 0) >= 3 * MIB)
     assert cluster.metric("cais_volume_copies", volume="pg") == 1
-    assert re.search(r"(?m)^pg +default +w11 +3\.\d MiB +db +20\S+ \S+ +never +present$", cluster.volumes("list").stdout)
+    assert re.search(r"(?m)^pg +default +w11 +3\.\d MiB +db +20\S+ \S+ +\S.* +never +present$", cluster.volumes("list").stdout)
     assert re.search(rf"(?m)^{task} +db +w11 .* write$", cluster.volumes("show", "pg").stdout)
 
     assert 'scale service "db" to 0 first' in cluster.volumes("remove", "pg", "--yes").stderr

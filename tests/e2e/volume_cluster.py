@@ -11,8 +11,6 @@ WRITE = "echo $CAIS_TASK_ID >>data/starts; exec sleep 1000"
 
 
 class VolumeCluster(managers.Managers):
-    volume_options = {}
-
     def begin(self, *workers):
         self.more = ["--healthy-after-ms", 500]
         self.bootstrap()
@@ -33,13 +31,14 @@ class VolumeCluster(managers.Managers):
     def end(self):
         super().end()
         harness.kill_tasks(path.name for path in self.path.glob("w*/tasks/*"))
+        harness.unmount_stores(self.path)  # A task that was starting may have mounted one again.
 
     close = end
 
     def add_service(self, name, volume=None, command=WRITE, configuration=ALONE, **tags):
         """A service of one task, which appends its id to the volume's file `starts`."""
         self.ecs.register_task_definition(
-            family=name, volumes=[{"name": volume or name, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True, **self.volume_options}}],
+            family=name, volumes=[{"name": volume or name, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}}],
             containerDefinitions=[{"name": "main", "image": "none", "memory": 32, "command": ["sh", "-c", command],
                                    "mountPoints": [{"sourceVolume": volume or name, "containerPath": "/data"}]}])
         self.ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=1, deploymentConfiguration=configuration,

@@ -151,10 +151,11 @@ static pid_t start_target(struct worker *source, const struct worker *target)
     ck_assert_pstr_eq(link_new(&start, &link), NULL);
     ck_assert_pstr_eq(link_listen(link, &source->order.port), NULL);
     pid = fork();
-    while (pid == 0)
+    if (pid != 0)
+        return pid;
+    for (;;)
         target_serve(&target->plan, accept(link_listener(link), NULL, NULL),
                      open("/dev/null", O_WRONLY));
-    return pid;
 }
 
 static void stop_target(pid_t pid)

@@ -15,9 +15,9 @@
 #include "tests/unit/scratch.h"
 
 static Volume__Order order = VOLUME__ORDER__INIT;
-static Volume__StepStart start = VOLUME__STEP_START__INIT;
+static Volume__StepStart worker = VOLUME__STEP_START__INIT;
 static struct step step = {.order = &order,
-                           .start = &start,
+                           .start = &worker,
                            .volume_path = "./pg",
                            .source_path = "./pg",
                            .job_path = "job"};
@@ -27,7 +27,7 @@ static void set_up(void)
     scratch_make();
     ck_assert_int_eq(chdir(scratch), 0);
     ck_assert_int_eq(directory_make("job"), 0);
-    start.dir = scratch;
+    worker.dir = scratch;
     step.lock_fd = open("job", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 

@@ -159,7 +159,7 @@ bool service_role_trusts(const State__Settings *settings, const struct principal
 static int check_trust(struct txn *txn, const State__Settings *settings,
                        const struct principal *role, struct role_use use, char **out_error)
 {
-    bool is_unchecked;
+    bool is_unchecked = false;
     int r;
 
     if (settings_are_before(settings, LEVEL_SERVICE_ROLES) ||

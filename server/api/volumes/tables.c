@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "server/api/render.h"
 #include "server/base/endian.h"
 #include "server/base/err.h"
 #include "storage/record.h"

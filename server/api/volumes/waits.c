@@ -46,6 +46,21 @@ static char *explain_without_backup(const State__Wait *wait, const struct subjec
 }
 
 /* The caller frees the result. */
+static char *explain_with_standby(const State__Wait *wait, const struct subjects *subjects)
+{
+    scope(text_free) char *cause =
+        wait->reason == STATE__WAIT_REASON__WAIT_WORKER_LOST
+            ? mem_format("worker %s, which has the volume %s and is lost. Start it again",
+                         subjects->worker, wait->volume)
+            : mem_format("the volume %s, which is no longer available on worker %s", wait->volume,
+                         subjects->worker);
+
+    return mem_format("waits for %s. To continue from the standby copy, without the newest writes, "
+                      "run `cais volumes restore %s`. `cais volumes show %s` has that copy's age.",
+                      cause, subjects->volume, subjects->volume);
+}
+
+/* The caller frees the result. */
 static char *explain(const State__Service *service, const State__Wait *wait,
                      const struct subjects *subjects)
 {
@@ -59,11 +74,7 @@ static char *explain(const State__Service *service, const State__Wait *wait,
     if (subjects->has_standby && (wait->reason == STATE__WAIT_REASON__WAIT_WORKER_LOST ||
                                   wait->reason == STATE__WAIT_REASON__WAIT_WORKER_REMOVED ||
                                   wait->reason == STATE__WAIT_REASON__WAIT_VOLUME_MISSING))
-        return mem_format(
-            "waits for the volume %s on worker %s. To continue from its standby copy, "
-            "without the newest writes, run `cais volumes restore %s`. `cais volumes "
-            "show %s` has that copy's age.",
-            volume, worker, argument, argument);
+        return explain_with_standby(wait, subjects);
     if (subjects->follows_drain && wait->reason == STATE__WAIT_REASON__WAIT_WORKER_DRAINING)
         return mem_format("leaves worker %s when the volume %s has moved to its standby copy.",
                           worker, volume);

@@ -1,5 +1,6 @@
 #include "server/cli/volumes/left_behind.h"
 
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/reply.h"
 #include "server/cli/volumes/volume_job.h"

@@ -166,7 +166,7 @@ static void judge_replica(const struct pool_reports *reports, const Ask__PoolRep
 
 struct pool_health pool_judge(const struct pool_reports *reports, bool has_lost_one)
 {
-    struct pool_health health = {POOL_HEALED};
+    struct pool_health health = {.state = POOL_HEALED};
 
     if (reports->count > 0)
         judge_availability(reports, has_lost_one, &health);

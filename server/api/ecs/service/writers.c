@@ -48,9 +48,9 @@ static int check_user(struct search *search, const struct volume_user *user)
 
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
-    if (service ? policy_is_sole_writer(search->settings, service->service)
-                : policy_is_sole_standalone(
-                      search->settings, service_tags_of_task(pair.task->n_tags, pair.task->tags))) {
+    if (pair.task ? policy_is_sole_standalone(
+                        search->settings, service_tags_of_task(pair.task->n_tags, pair.task->tags))
+                  : service && policy_is_sole_writer(search->settings, service->service)) {
         search->rival = apply_text(search->a, "the task %s", user->task_id);
         search->is_own = service && service->seq == search->service_seq;
     }

@@ -5,6 +5,7 @@
 #include "server/api/state/tables.h"
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/policy.h"
+#include "server/base/text.h"
 #include "server/migrations/state/levels.h"
 #include "server/model/task/lab_encryption.h"
 #include "server/model/task/provider.h"
@@ -103,11 +104,12 @@ static int find_move(void *context, struct txn *txn, uint64_t volume_seq)
 {
     struct drain_search *search = context;
     scope(volume_record_free) Volume__Volume *volume = NULL;
+    const Volume__Job *last;
     int r = table_get(txn, &volume_table, key_number(volume_seq), &volume);
-    const Volume__Job *last = volume ? volume->last_job : NULL;
 
     if (r != 0 || !volume->standby || volume->standby->source_seq != search->worker->seq)
         return r < 0 ? err_up(r) : WALK_CONTINUE;
+    last = volume->last_job;
     if (volume->job && volume->job->from_state)
         search->has_moves = true;
     else if (!(last && last->from_state && *last->problem &&
@@ -261,7 +263,7 @@ static int check_target(struct txn *txn, const Volume__Standby *standby, uint64_
 int standby_check(struct txn *txn, const Volume__Volume *volume, uint64_t now_ms,
                   enum standby_health *out, char **out_problem)
 {
-    struct verdict verdict = {STANDBY_NOT_NEEDED};
+    struct verdict verdict = {.health = STANDBY_NOT_NEEDED};
     int r = volume->standby ? check_target(txn, volume->standby, now_ms, &verdict)
                             : check_absence(txn, volume, now_ms, &verdict);
 

@@ -271,8 +271,8 @@ int standby_target_choose(struct txn *txn, const struct job_fit *fit, uint64_t n
     command->target_seq = search.best.worker_seq;
     if (!search.obstacle)
         search.obstacle = steal(search.best.obstacle);
-    text_set(&command->obstacle, search.obstacle ? search.obstacle : "");
-    text_set(&command->problem, command->target_seq ? "" : why_none(&search));
+    message_set_text(&command->obstacle, mem_string(search.obstacle ? search.obstacle : ""));
+    message_set_text(&command->problem, mem_string(command->target_seq ? "" : why_none(&search)));
     *out_changes = command->is_new_group || differs(&search, command);
     return 0;
 }

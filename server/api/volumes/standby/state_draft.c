@@ -127,32 +127,41 @@ int state_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request
 
 /* ---- a restore */
 
+/* `holder` has the state that was found, or is NULL. */
+static char *return_obstacle(const Operator__RestoreVolumeRequest *request,
+                             const Volume__Volume *volume, const struct found_state *found,
+                             const State__Worker *holder)
+{
+    if (!holder)
+        return mem_format("no connected worker has %s: see `cais volumes history %.128s`",
+                          found->oldest_ms ? "a state that old" : "a state of it", volume->name);
+    if (volume_is_pooled(volume))
+        return mem_string("it is in the pool: move it to a worker first");
+    if (names_other_worker(request->worker, holder))
+        return mem_format(
+            "that state is on worker \"%s\": name no worker, and move the volume afterwards",
+            holder->name);
+    return NULL;
+}
+
 static int draft_return(struct txn *txn, const Operator__RestoreVolumeRequest *request,
                         struct job_draft *draft)
 {
     scope(worker_record_free) State__Worker *holder = NULL;
     struct terms terms = {.kind = VOLUME__JOB_KIND__JOB_RESTORE};
     struct found_state found;
+    char *obstacle;
     int r = history_find(txn, draft->volume, 0, (uint64_t)request->time, &found);
 
     if (r == 0 && found.worker_seq)
         r = table_worker(txn, found.worker_seq, &holder);
     if (r < 0)
         return err_up(r);
-    if (!holder)
-        refuse(draft, terms.kind,
-               mem_format("no connected worker has %s: see `cais volumes history %.128s`",
-                          found.oldest_ms ? "a state that old" : "a state of it",
-                          draft->volume->name));
-    else if (volume_is_pooled(draft->volume))
-        refuse(draft, terms.kind, mem_string("it is in the pool: move it to a worker first"));
-    else if (names_other_worker(request->worker, holder))
-        refuse(draft, terms.kind,
-               mem_format("that state is on worker \"%s\": name no worker, and move the volume "
-                          "afterwards",
-                          holder->name));
-    if (draft->job)
+    obstacle = return_obstacle(request, draft->volume, &found, holder);
+    if (!holder || obstacle) {
+        refuse(draft, terms.kind, obstacle);
         return 0;
+    }
     terms.worker_id = holder->id;
     terms.worker_seq = holder->seq;
     terms.time_ms = found.state_ms;

@@ -2,6 +2,7 @@
 
 #include "server/api/hooks.h"
 #include "server/api/operator/off_site.h"
+#include "server/api/render.h"
 #include "server/api/volumes/policy.h"
 #include "server/api/volumes/tables.h"
 #include "server/base/text.h"

@@ -84,7 +84,7 @@ static int list_entries(const char *path, const char *name, Vault__VaultResponse
         r = add_entry(dirfd(dir), name, response);
         return err_up(r < 0 ? r : add_entry(dirfd(dir), tombstone, response));
     }
-    while (r == 0 && (name = directory_read(dir, &r)))
+    while (dir && r == 0 && (name = directory_read(dir, &r)))
         if (!text_ends_with(name, DRAFT))
             r = add_entry(dirfd(dir), name, response);
     return err_up(r);

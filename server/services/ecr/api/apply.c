@@ -65,7 +65,7 @@ static int create(struct apply *a, const Ecr__CreateRepositoryRequest *request)
     enum registry_encryption registry;
     int r = apply_settings(a, &settings);
 
-    if (r == 0)
+    if (r >= 0)
         r = registry_encryption_get(a->txn, &registry);
     if (r < 0)
         return err_up(r);

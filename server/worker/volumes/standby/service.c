@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/file.h>
 #include <sys/param.h>
 #include <sys/socket.h>
@@ -223,7 +224,9 @@ static void handle_news(struct service *service, struct child *child,
 
     if (news->inventory) {
         send_to_agent(news);
-    } else if (*news->refusal) {
+        return;
+    }
+    if (*news->refusal) {
         if (may_log(service))
             log_warning("volume.link_refused error=\"%s\"", news->refusal);
     } else if (child->kind == CHILD_ROUND) {

@@ -133,7 +133,7 @@ static char *offer(struct round *round, bool is_check)
     problem = link_problem(round, exchange_send(round->link, &message.base));
     if (!problem)
         problem = await_answer(round, EXCHANGE_ANSWER_MS, &round->answer);
-    if (problem || round->answer->n_held == round->capture.count)
+    if (problem || (round->answer && round->answer->n_held == round->capture.count))
         return problem;
     message_free((ProtobufCMessage *)steal(round->answer));
     return mem_string("the standby copy's worker answered for other volumes");

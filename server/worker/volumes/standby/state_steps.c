@@ -40,8 +40,8 @@ char *state_step_send(const struct step *step, uint64_t *out_state_ms)
     order.peer_key = job->peer_key;
     order.port = job->port;
     for (int attempt = 1;; attempt++) {
-        Volume__StandbyNews *news = source_round(&plan, &order, cause);
-        scope(message_free) ProtobufCMessage *owned = &news->base;
+        scope(message_free) ProtobufCMessage *message = &source_round(&plan, &order, cause)->base;
+        const Volume__StandbyNews *news = (const Volume__StandbyNews *)message;
         const Volume__RoundResult *result = news->round;
 
         if (news->wants_round && !result->is_target_full && attempt < ATTEMPTS) {
