@@ -5,7 +5,6 @@ import random
 import re
 import sqlite3
 import statistics
-import subprocess
 import time
 
 import common
@@ -23,8 +22,8 @@ AS_NOBODY = ["unshare", "--map-user=65534", "--map-group=65534"]  # PostgreSQL r
 SOCKET = f"@bench-{os.getpid()}"
 
 
-def output(*words, **more):
-    return subprocess.run([str(word) for word in words], check=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, **more).stdout
+def output(*words):
+    return common.run(words, timeout=300)
 
 
 def rate_of(step):
@@ -36,7 +35,7 @@ def rate_of(step):
 
 def pgbench(path):
     control = [*AS_NOBODY, f"{volume_writer.POSTGRES}/pg_ctl", "-D", path, "-l", os.devnull]
-    client = ["pgbench", "-h", SOCKET, "-U", "postgres"]
+    client = ["pgbench", "-h", SOCKET, "-U", "postgres", "postgres"]
     is_new = not path.exists()
     if is_new:
         output(*AS_NOBODY, f"{volume_writer.POSTGRES}/initdb", "-D", path, "-U", "postgres")
