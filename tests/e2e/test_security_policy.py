@@ -92,6 +92,8 @@ def test_a_worker_s_own_secrets_need_the_same_rights(lab):
     command = ("exec", started()["taskArn"], "--", "printenv", "TOKEN")
     assert "GetSecretValue" in run_as(lab, key, *command).stderr
     iam.put_user_policy(UserName="ci", PolicyName="secret", PolicyDocument=allow("secretsmanager:GetSecretValue"))
+    assert "ssm:GetParameters" in run_as(lab, key, *command).stderr  # A plain name can be a parameter's too.
+    iam.put_user_policy(UserName="ci", PolicyName="parameter", PolicyDocument=allow("ssm:GetParameters"))
     assert run_as(lab, key, *command).stdout == "of-the-worker\n"
 
     role = f"arn:aws:iam::{ACCOUNT}:role/execution"

@@ -27,6 +27,9 @@ static const struct {
     {SECRET("db"), "secretsmanager:GetSecretValue", "secret:db-"},
     {SECRET("only-on-a-worker"), "secretsmanager:GetSecretValue", "secret:only-on-a-worker"},
     {SECRET("/app/db"), "ssm:GetParameters", "parameter/app/db"},
+    /* What these names mean once the parameter is deleted, or is created. */
+    {SECRET("/app/db"), "secretsmanager:GetSecretValue", "secret:/app/db"},
+    {SECRET("db"), "ssm:GetParameters", "parameter/db"},
     {"'execution_role_arn':'never-created'," SECRET("db"), "secretsmanager:GetSecretValue", "db-"},
     {CONTAINER("'image':'i','environment_files':[{'type':'s3','value':'arn:aws:s3:::b/a.env'}]"),
      "s3:GetObject", "b/a.env"},
@@ -57,6 +60,7 @@ static const struct {
     {"ecs:StartTask", "{'task_definition':'$revision','container_instances':['" ONE_WORKER "']}"},
     {"ecs:CreateService", "{'service_name':'new','task_definition':'$revision','desired_count':1}"},
     {"ecs:UpdateService", "{'service':'web','task_definition':'$revision'}"},
+    {"ecs:UpdateService", "{'service':'$running','enable_execute_command':true}"},
     {"ecs:CreateTaskSet", "{'cluster':'default','service':'web','task_definition':'$revision'}"},
     {"ecs:CreateExpressGatewayService",
      "{'infrastructure_role_arn':'web','task_definition_arn':'$revision'}"},
@@ -183,6 +187,7 @@ TEST(every_change_that_names_a_task_definition_is_tried)
 TEST(a_role_stands_in_for_the_caller_who_may_pass_it)
 {
     static const char run[] = "{'task_definition':'$revision'}";
+    static const char enable[] = "{'service':'secret','enable_execute_command':true}";
 
     open_access();
     eve_may("{'Effect':'Allow','Resource':'*','Action':['ecs:*','iam:PassRole']}");
@@ -207,6 +212,25 @@ TEST(a_role_stands_in_for_the_caller_who_may_pass_it)
     eve_may("{'Effect':'Allow','Resource':'*','Action':'ecs:*'}");
     expect("ecs:RunTask", run, "iam:PassRole", "role/fetch");
     expect("ecs:UpdateService", "{'service':'volume','desired_count':2}", NULL, NULL);
+    expect("ecs:UpdateService", enable, "iam:PassRole", "role/fetch");
+    call_ok_as(&administrator, "ecs:UpdateService", enable);
+    expect("ecs:UpdateService", enable, NULL, NULL);
+    close_access();
+}
+
+TEST(a_secret_that_does_not_exist_yet_needs_the_right_to_its_future_arn)
+{
+    open_access();
+    eve_may(
+        "{'Effect':'Allow','Resource':'*','NotAction':'secretsmanager:*'},"
+        "{'Effect':'Allow','Action':'secretsmanager:*','Resource':['" AWS(
+            "secretsmanager") "secret:app-?\?\?\?\?\?','" AWS("secretsmanager") "secret:own/*']}");
+    define("name", SECRET("app-master"));
+    expect_at_all_starts("secretsmanager:GetSecretValue", "secret:app-master-");
+    define("partial", SECRET(AWS("secretsmanager") "secret:app-master"));
+    expect_at_all_starts("secretsmanager:GetSecretValue", "secret:app-master-");
+    define("own", SECRET("own/later"));
+    expect("ecs:RunTask", "{'task_definition':'$revision'}", NULL, NULL);
     close_access();
 }
 

@@ -360,6 +360,8 @@ int access_service(struct access *access)
 
     if (r == 0)
         r = access_ecs(access);
+    if (r >= 0)
+        r = access_enabling_commands(access);
     return r < 0 ? err_up(r) : err_up(pass_service_roles(access, definition));
 }
 

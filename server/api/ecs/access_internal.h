@@ -23,3 +23,6 @@ void access_ecs_size(struct access *access, const char *cpu, const char *memory)
 /* In access_tasks.c. Add ecs:task-definition and the size keys of the definition that `text` names.
  * `text` may be NULL. */
 int access_ecs_definition_keys(struct access *access, const char *text);
+/* Whoever turns on ECS Exec for an existing service can run code in its tasks. Require what
+ * starting them would. Does nothing for other requests. */
+int access_enabling_commands(struct access *access);

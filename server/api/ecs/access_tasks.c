@@ -17,6 +17,7 @@
 #include "server/api/text.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/arn/arn.h"
 
 /* A family without a revision means its newest revision. If the definition exists, the caller frees
@@ -135,6 +136,34 @@ int access_task_command(struct access *access, const State__Task *task,
 
     rights.is_new = false;
     return err_up(access_task_rights(access, rights));
+}
+
+static int need_deployment(void *access, const State__Deployment *deployment)
+{
+    return err_up(access_definition_tasks(
+        access, access_text(access, "%s:%u", deployment->family, deployment->revision)));
+}
+
+int access_enabling_commands(struct access *access)
+{
+    const Ecs__UpdateServiceRequest *request = (const void *)access->request;
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(service_record_free) State__Service *service = NULL;
+    scope(text_free) char *name = NULL;
+    int r;
+
+    if (access->request->descriptor != &ecs__update_service_request__descriptor ||
+        !request->enable_execute_command ||
+        settings_are_before(access->settings, LEVEL_TASK_RIGHTS) ||
+        arn_parse_member(request->service, "service", &name) != 0)
+        return 0;
+    r = table_cluster_by_name(access->txn, text_or(access_ecs_cluster_name(access), "default"),
+                              &cluster);
+    if (r == 0)
+        r = table_service_by_name(access->txn, cluster->seq, name, &service);
+    if (r == 0 && !(service->spec && service->spec->enable_execute_command))
+        r = table_deployments(access->txn, service->seq, need_deployment, access);
+    return r < 0 ? err_up(r) : 0;
 }
 
 int access_ecs_definition_keys(struct access *access, const char *text)

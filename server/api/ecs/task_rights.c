@@ -1,11 +1,15 @@
 #include "server/api/ecs/task_rights.h"
 
+#include <string.h>
+
 #include "server/api/ecs/api.h"
 #include "server/api/ecs/task/task_role.h"
 #include "server/api/hooks.h"
 #include "server/api/iam/service_role.h"
 #include "server/api/secretsmanager/api.h"
+#include "server/api/secretsmanager/tables.h"
 #include "server/api/ssm/api.h"
+#include "server/api/ssm/names.h"
 #include "server/api/ssm/tables.h"
 #include "server/api/text.h"
 #include "server/base/err.h"
@@ -17,6 +21,9 @@
 #include "server/model/task/secret_file.h"
 #include "server/model/task/volume.h"
 #include "server/services/s3/api/api.h"
+
+#define READ_SECRET    "secretsmanager:GetSecretValue"
+#define READ_PARAMETER "ssm:GetParameters"
 
 /* ---- what workers fetch */
 
@@ -30,24 +37,46 @@ int access_value(struct access *access, const char *value_from)
     if (!reference.is_arn)
         r = parameter_find(access->txn, value_from, &parameter);
     if (!reference.is_arn && (r == 0 || reference.is_parameter))
-        r = access_parameter(access, "ssm:GetParameters", value_from);
+        r = access_parameter(access, READ_PARAMETER, value_from);
     else if (r >= 0)
-        r = access_secret(access, "secretsmanager:GetSecretValue", value_from);
+        r = access_secret(access, READ_SECRET, value_from);
     if (parameter)
         state__parameter__free_unpacked(parameter, NULL);
     return r < 0 ? err_up(r) : 0;
 }
 
-static int need_secrets(struct access *access, Ecs__Secret *const *secrets, size_t count,
-                        const Ecs__RepositoryCredentials *registry)
+/* Require the rights to all that a reference can mean when it is read, later and as the account. A
+ * plain name passes between a parameter and a secret as they are created and deleted, and a secret
+ * that does not exist yet can get any suffix. */
+static int need_all_meanings(struct access *access, const char *value_from)
+{
+    scope(secret_reference_fini) struct secret_reference reference = {0};
+    scope(secret_record_free) State__Secret *secret = NULL;
+    int r;
+
+    secret_reference_read(value_from, &reference);
+    if (!reference.is_arn && strchr(value_from, ':')) /* A parameter's ARN, version or label. */
+        return err_up(access_parameter(access, READ_PARAMETER, value_from));
+    r = access_secret(access, READ_SECRET, value_from);
+    if (r == 0)
+        r = secret_find(access->txn, &reference, &secret);
+    if (r > 0)
+        r = access_secret(access, READ_SECRET, access_text(access, "%s-??????", reference.name));
+    if (r == 0 && !reference.is_arn && parameter_name_is_valid(value_from))
+        r = access_parameter(access, READ_PARAMETER, value_from);
+    return err_up(r);
+}
+
+typedef int value_collector(struct access *access, const char *value_from);
+
+static int need_secrets(struct access *access, value_collector *need, Ecs__Secret *const *secrets,
+                        size_t count)
 {
     int r = 0;
 
     for (size_t i = 0; i < count && r == 0; i++)
         if (secrets[i]->value_from && !secret_file_image(secrets[i]))
-            r = access_value(access, secrets[i]->value_from);
-    if (registry && registry->credentials_parameter && r == 0)
-        r = access_value(access, registry->credentials_parameter);
+            r = need(access, secrets[i]->value_from);
     return err_up(r);
 }
 
@@ -59,8 +88,10 @@ static int need_file(struct access *access, const char *arn)
 }
 
 /* Require access to the files and secrets that workers fetch for a container. */
-static int need_fetched(struct access *access, const Ecs__ContainerDefinition *container)
+static int need_fetched(struct access *access, value_collector *need,
+                        const Ecs__ContainerDefinition *container)
 {
+    const Ecs__RepositoryCredentials *registry = container->repository_credentials;
     const Ecs__LogConfiguration *logging = firelens_logging(container);
     int r = 0;
 
@@ -69,21 +100,27 @@ static int need_fetched(struct access *access, const Ecs__ContainerDefinition *c
     if (r == 0)
         r = need_file(access, firelens_object(container));
     if (r == 0)
-        r = need_secrets(access, container->secrets, container->n_secrets,
-                         container->repository_credentials);
+        r = need_secrets(access, need, container->secrets, container->n_secrets);
+    if (r == 0 && registry && registry->credentials_parameter)
+        r = need(access, registry->credentials_parameter);
     if (r == 0 && logging)
-        r = need_secrets(access, logging->secret_options, logging->n_secret_options, NULL);
+        r = need_secrets(access, need, logging->secret_options, logging->n_secret_options);
+    return err_up(r);
+}
+
+static int need_values(struct access *access, value_collector *need,
+                       const Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < spec->n_container_definitions && r == 0; i++)
+        r = need_fetched(access, need, spec->container_definitions[i]);
     return err_up(r);
 }
 
 int access_task_values(struct access *access, const void *subject)
 {
-    const Ecs__RegisterTaskDefinitionRequest *spec = subject;
-    int r = 0;
-
-    for (size_t i = 0; i < spec->n_container_definitions && r == 0; i++)
-        r = need_fetched(access, spec->container_definitions[i]);
-    return err_up(r);
+    return err_up(need_values(access, access_value, subject));
 }
 
 /* ---- what tasks mount */
@@ -149,16 +186,17 @@ int access_task_rights(struct access *access, struct task_rights task)
     task.checks_mounts = is_enforced && !access->is_invocation;
     checks_values = !role && (task.checks_mounts || task.is_new);
     task.checks_images = is_enforced && checks_values;
-    r = checks_values ? access_task_values(access, task.spec) : 0;
-    if (r == 0)
+    if (checks_values)
+        r = need_values(access, is_enforced ? need_all_meanings : access_value, task.spec);
+    if (r >= 0)
         r = HOOKS_CALL(access_task, access, &task);
     return err_up(r < 0 ? r : need_volumes(access, &task));
 }
 
 void access_any_task_rights(struct access *access)
 {
-    static const char *const actions[] = {"secretsmanager:GetSecretValue",
-                                          "ssm:GetParameters",
+    static const char *const actions[] = {READ_SECRET,
+                                          READ_PARAMETER,
                                           "s3:GetObject",
                                           "ecr:BatchGetImage",
                                           "elasticfilesystem:ClientMount",
