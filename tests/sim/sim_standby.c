@@ -5,7 +5,7 @@
 #include "server/api/render.h"
 #include "tests/sim/sim_volumes.h"
 
-enum { PORT = 4530, FAILOVER_VERSIONS = 1000 * 1000 };
+enum { PORT = 4530, FAILOVER_VERSIONS = 1000 * 1000, ROUND_MS = 10000 };
 
 /* A worker's address is its name. */
 static struct sim_worker *worker_at(const struct world *world, const char *address)
@@ -27,6 +27,24 @@ static const char *send_state(const struct world *world, struct sim_worker *sour
         return "the target does not respond";
     to->state_version = from->version;
     return "";
+}
+
+/* A standing round takes its time after a write, so that a move cannot rely on one. */
+static bool is_round_in_progress(struct sim_volumes *volumes, const Volume__StandbyOrder *order,
+                                 uint64_t wall_ms)
+{
+    bool is_in_progress = false;
+
+    for (size_t i = 0; i < order->n_volumes; i++) {
+        struct sim_directory *directory = sim_volumes_entry(volumes, order->volumes[i]);
+
+        if (directory->round_version != directory->version) {
+            directory->round_version = directory->version;
+            directory->round_end_ms = wall_ms + ROUND_MS;
+        }
+        is_in_progress |= wall_ms < directory->round_end_ms;
+    }
+    return is_in_progress;
 }
 
 static void run_round(const struct world *world, struct sim_worker *source,
@@ -76,7 +94,8 @@ void sim_standby_execute(const struct world *world, struct sim_worker *worker,
     for (size_t i = 0; i < response->n_standbys; i++) {
         const Volume__StandbyOrder *order = response->standbys[i];
 
-        if (order->is_source && *order->peer_address)
+        if (order->is_source && *order->peer_address &&
+            !is_round_in_progress(volumes, order, wall_ms))
             run_round(world, worker, order, wall_ms, report);
         for (size_t j = 0; j < order->n_volumes && !order->is_source; j++)
             sim_volumes_entry(volumes, order->volumes[j])->standby_source =

@@ -17,7 +17,8 @@ struct sim_directory {
     uint64_t incoming_job, incoming_version;
     /* For sim_standby.h. */
     uint64_t state_version, installed_job;
-    const void *standby_source; /* The worker whose states it accepts, or NULL. */
+    uint64_t round_version, round_end_ms; /* Of its latest standing round. */
+    const void *standby_source;           /* The worker whose states it accepts, or NULL. */
 };
 
 struct sim_volumes {
