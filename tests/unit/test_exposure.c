@@ -1,5 +1,6 @@
 /* Test which load balancers are served at floating addresses, and what `cais doctor` reports about
  * load balancers and roles that earlier releases stored. */
+#include "server/api/ec2/map/map.h"
 #include "server/api/elbv2/configuration.h"
 #include "server/api/iam/tables.h"
 #include "server/api/kit/tables_write.h"
@@ -183,6 +184,23 @@ TEST(the_tag_acts_at_creation_and_on_public_balancers)
     create("inner", 0, INTERNAL "," TAG("on"));
     ck_assert_uint_eq(floating_sockets("outer"), 0);
     ck_assert_uint_eq(floating_sockets("inner"), 2);
+}
+
+TEST(the_map_has_the_port_of_a_listener_without_groups_for_the_overlay, .rows = 2)
+{
+    scope(message_free) ProtobufCMessage *message = message_new(&network__layout__descriptor);
+    Network__Layout *layout = (void *)message;
+    scope(text_free) char *arn = NULL;
+
+    add_node("10.0.0.1");
+    create("outer", 1, "");
+    arn = arn_of("outer");
+    call(ELB "SetSecurityGroups", "{'LoadBalancerArn':'%s','SecurityGroups':[]}", arn);
+    layout->task_encryption =
+        _i ? NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON : NETWORK__TASK_ENCRYPTION__ENCRYPTION_OFF;
+    ck_assert_int_eq(map_add_nodes(w.txn, layout), 0);
+    ck_assert_uint_eq(layout->nodes[0]->listeners[0]->port, 0);
+    ck_assert_uint_eq(layout->nodes[0]->listeners[0]->open_port, _i ? 80 : 0);
 }
 
 TEST(the_shared_address_of_a_lab_serves_all)

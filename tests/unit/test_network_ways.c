@@ -267,4 +267,26 @@ TEST(calls_to_a_floating_address_go_to_a_node, .rows = ROWS(redirected))
     }
 }
 
+TEST(the_overlay_carries_calls_to_a_listener_without_groups)
+{
+    const Network__Peer *own = add_peer(at("192.0.2.1", 24), FIRST_SUBNET);
+    const Network__Peer *peer = add_floating_node("192.0.2.2", SECOND_SUBNET, ALWAYS);
+    const struct port_ranges dynamic = {&(struct port_range){61000, UINT16_MAX}, 1};
+    scope(route_plan_free) struct route_plan routes = {0};
+
+    add_floating_node("192.0.2.3", THIRD_SUBNET, ALWAYS);
+    overlay_report_ports(&dynamic, peer->host);
+    for (size_t i = 0; i < 4; i++) {
+        Network__Listener *listener = map->layout->nodes[i / 2]->listeners[i % 2];
+
+        listener->open_port = listener->port;
+        listener->port = 0;
+    }
+    route_plan_build(map, own, &(struct interface_addresses){0}, &routes);
+    redirects_plan(map->layout, own, &(struct subnet_set){0}, &routes);
+    ck_assert_uint_eq(routes.list[0].machine.ports.list[0].first, 80);
+    ck_assert_uint_eq(routes.redirect_count, 1);
+    ck_assert_uint_eq(routes.redirects[0].ports.first, 80);
+}
+
 SUITE(.set_up = peers_open, .tear_down = peers_close);

@@ -40,3 +40,9 @@ static inline bool listener_is_guarded(const Network__Listener *listener)
 {
     return listener->port != 0;
 }
+
+/* Return the listener's port, whether it is guarded or not. Returns 0 if the map lacks it. */
+static inline uint32_t listener_known_port(const Network__Listener *listener)
+{
+    return listener->port ?: listener->open_port;
+}

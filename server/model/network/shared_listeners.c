@@ -7,10 +7,13 @@
 const Network__Listener *node_own_listener(const Network__Node *node,
                                            const Network__Listener *listener)
 {
-    if (!listener_is_guarded(listener) || !ipv4_parse(listener->address, &(uint32_t){0}))
+    const uint32_t port = listener_known_port(listener);
+
+    if (port == 0 || !ipv4_parse(listener->address, &(uint32_t){0}))
         return NULL;
     for (size_t i = 0; node->listeners[i] != listener; i++)
-        if (node->listeners[i]->port == listener->port && node->listeners[i]->udp == listener->udp)
+        if (listener_known_port(node->listeners[i]) == port &&
+            node->listeners[i]->udp == listener->udp)
             return node->listeners[i];
     return NULL;
 }

@@ -14,7 +14,7 @@ struct balancer {
     State__LoadBalancer *record;
     struct vpc_choice network; /* Borrows from the record. */
     char *path;                /* The name by which its listeners refer to it. */
-    bool is_encrypted;         /* It has groups, and the cluster encrypts tasks' traffic. */
+    bool is_encrypted;         /* The cluster encrypts tasks' traffic. */
 };
 
 struct nodes {
@@ -48,34 +48,43 @@ static int read_balancers(struct nodes *nodes)
         balancer->record = scan_take(&scan);
         balancer->path = balancer_path(record);
         balancer->is_encrypted =
-            record->spec && record->spec->n_security_groups > 0 &&
             nodes->layout->task_encryption == NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON;
         scan.error = vpc_choice_read(nodes->txn, balancer_vpc_names(record), &balancer->network);
     }
     return err_up(scan.error);
 }
 
-static void add_listener(Network__Node *node, const char *address, uint32_t port, bool udp)
+/* Add a copy of `model` at this address, unless the node has one. */
+static void add_listener(Network__Node *node, const char *address, const Network__Listener *model)
 {
     Network__Listener *listener;
 
     for (size_t i = 0; i < node->n_listeners; i++)
-        if (node->listeners[i]->port == port && node->listeners[i]->udp == udp &&
-            !strcmp(node->listeners[i]->address, address))
+        if (node->listeners[i]->port == model->port &&
+            node->listeners[i]->open_port == model->open_port &&
+            node->listeners[i]->udp == model->udp && !strcmp(node->listeners[i]->address, address))
             return;
     listener = (Network__Listener *)message_new(&network__listener__descriptor);
+    *listener = *model;
     listener->address = mem_string(address);
-    listener->port = port;
-    listener->udp = udp;
     ADD(node, listeners, listener);
 }
 
-/* The overlay carries calls only to the ports that the map has, and nodes filter all of those. So
- * with encryption the map also has the ports whose groups admit everyone. */
-static bool shows_port(const struct balancer *balancer, const Balancer__Listener *listener)
+/* The overlay carries calls only to the ports that the map has. So with encryption it also has
+ * those that admit everyone. Nodes filter each `port`, which needs groups. */
+static Network__Listener model_of(const struct balancer *balancer,
+                                  const Balancer__Listener *listener, bool udp)
 {
-    return listener->is_guarded ||
-           (balancer->is_encrypted && !text_starts_with(listener->address, "127."));
+    const Elbv2__CreateLoadBalancerRequest *spec = balancer->record->spec;
+    const bool is_carried = balancer->is_encrypted && !text_starts_with(listener->address, "127.");
+    Network__Listener model = NETWORK__LISTENER__INIT;
+
+    model.udp = udp;
+    if (listener->is_guarded || (is_carried && spec && spec->n_security_groups > 0))
+        model.port = listener->port;
+    else if (is_carried)
+        model.open_port = listener->port;
+    return model;
 }
 
 /* Each listener's own address comes first (server/model/network/shared_listeners.h). */
@@ -84,18 +93,17 @@ static void add_listeners(Network__Node *node, const struct balancer *balancer,
 {
     for (size_t i = 0; i < count; i++) {
         const Balancer__Listener *listener = served[i];
-        uint32_t port =
-            shows_port(balancer, listener) ? listener->port : 0; /* listener_is_guarded() */
+        const Network__Listener model = model_of(balancer, listener, udp);
 
         if (strcmp(listener->load_balancer, balancer->path) != 0)
             continue;
-        add_listener(node, listener->address, port, udp);
+        add_listener(node, listener->address, &model);
         if (*listener->shared_address)
-            add_listener(node, listener->shared_address, port, udp);
+            add_listener(node, listener->shared_address, &model);
         for (size_t j = 0; j < listener->n_floating_addresses; j++)
-            add_listener(node, listener->floating_addresses[j], port, udp);
+            add_listener(node, listener->floating_addresses[j], &model);
         if (*listener->ipv6_address)
-            add_listener(node, listener->ipv6_address, port, udp);
+            add_listener(node, listener->ipv6_address, &model);
     }
 }
 

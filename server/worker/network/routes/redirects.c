@@ -5,6 +5,7 @@
 
 #include "proto/limits/ports.h"
 #include "server/base/mem.h"
+#include "server/model/network/map_merge.h"
 #include "server/model/network/shared_listeners.h"
 
 enum rank { RANK_NONE, RANK_SILENT, RANK_ANSWERING, RANK_OWN };
@@ -72,8 +73,8 @@ static void offer(struct choices *choices, const struct candidate *candidate,
 static void offer_listener(struct choices *choices, const struct candidate *candidate,
                            uint32_t shared, const Network__Listener *own)
 {
-    struct redirect redirect = {shared, .ports = {(uint16_t)own->port, (uint16_t)own->port},
-                                .is_udp = own->udp};
+    const uint16_t port = (uint16_t)listener_known_port(own);
+    struct redirect redirect = {shared, .ports = {port, port}, .is_udp = own->udp};
 
     if (!ipv4_parse(own->address, &redirect.node))
         return;

@@ -93,21 +93,22 @@ static void add_worker(struct machine_addresses *machine, const Network__Peer *p
 
 static void add_listener_port(struct machine_addresses *machine, const Network__Listener *listener)
 {
+    const uint32_t port = listener_known_port(listener);
     uint32_t address;
 
     if (machine->ports.count > 0 && ipv4_parse(listener->address, &address) &&
         (address == INADDR_ANY || address == machine->list[0]))
-        port_ranges_add(&machine->ports, listener->port, listener->port);
+        port_ranges_add(&machine->ports, port, port);
 }
 
 static void add_node(struct machine_addresses *machine, const Network__Node *node)
 {
     for (size_t i = 0; i < node->n_listeners; i++) {
-        if (!listener_is_guarded(node->listeners[i]))
+        if (listener_known_port(node->listeners[i]) == 0)
             continue;
         add_address(machine, node->listeners[i]->address);
         add_listener_port(machine, node->listeners[i]);
-        machine->is_guarded = true;
+        machine->is_guarded |= listener_is_guarded(node->listeners[i]);
     }
 }
 

@@ -14,8 +14,8 @@
 #include "server/model/network/subnet_set.h"
 #include "server/worker/network/routes/interfaces.h"
 
-/* The IPv4 addresses at which a host is reached: its worker's address, and those of listeners that
- * security groups protect. */
+/* The IPv4 addresses at which a host is reached: its worker's address, and those of the
+ * listeners whose ports the map has. */
 struct machine_addresses {
     uint32_t *list;
     size_t count;
