@@ -642,6 +642,35 @@ TEST(a_listener_of_the_own_machine_is_called_by_the_rules_of_both_sides, .rows =
     ck_assert_reaches(web, "127.2.0.1", 443);
 }
 
+/* The other machine's tasks would have its address there. */
+TEST(at_a_further_address_a_machine_is_in_no_group, .rows = 2)
+{
+    Network__Attachment attachment = attachment_of(DB, NULL);
+    Supervise__Network outside;
+
+    open_outside(&outside);
+    run_script("ip address add 192.0.2.9/24 dev uplink", NULL);
+    peers[0].address = "192.0.2.1";
+    peers[0].group_ids = &group_ids[DB];
+    peers[1].address = "192.0.2.2";
+    peers[1].group_ids = &group_ids[WEB];
+    peers[0].n_group_ids = peers[1].n_group_ids = 1;
+    allow_ingress(DB, IPPROTO_TCP, 443, group_ids[WEB]);
+    if (_i) {
+        balance(&attachment, "0.0.0.0", 443, 443);
+    } else {
+        publish_map();
+        start((struct task_needs){
+            .dir = one, .mode = ECS__NETWORK_MODE__VALUE__host, .container_port = 443});
+        serve(NULL, "0.0.0.0", 443);
+    }
+    ck_assert_reaches(&outside, "192.0.2.1", 443);
+    ck_assert(is_dropped(&outside, "192.0.2.9", 443));
+    allow_ingress(DB, IPPROTO_TCP, 443, "192.0.2.2/32");
+    publish_map();
+    ck_assert_reaches(&outside, "192.0.2.9", 443);
+}
+
 TEST(a_listener_is_guarded_at_its_ipv6_address)
 {
     Network__Attachment attachment = attachment_of(DB, NULL);

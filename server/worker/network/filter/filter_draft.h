@@ -99,6 +99,9 @@ struct name tasks_chain(struct draft *draft, const Network__Attachment *attachme
 struct name groups_chain(struct draft *draft, char *const *group_ids, size_t count,
                          enum direction direction);
 
+/* Likewise for inbound traffic that only the addresses of CIDR blocks match. */
+struct name groups_public_chain(struct draft *draft, char *const *group_ids, size_t count);
+
 /* Return the chain that drops new connections from user-created VPCs, and else returns. It protects
  * the default VPC's tasks and bridge containers if map_isolates_inbound(). */
 struct name isolation_chain(struct draft *draft);

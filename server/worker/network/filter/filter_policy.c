@@ -179,10 +179,9 @@ static struct name name_by_groups(const char *kind, const char *key_prefix, char
     return name_of(name_by_hash(kind, buffer_text(&key)).text, suffix_of(side));
 }
 
-struct name groups_chain(struct draft *draft, char *const *group_ids, size_t count,
-                         enum direction direction)
+static struct name chain_of_groups(struct draft *draft, char *const *group_ids, size_t count,
+                                   struct side side)
 {
-    const struct side side = {.direction = direction};
     const struct name name = name_by_groups("groups", "", group_ids, count, side);
     scope(buffer_fini) struct buffer rules = {0};
 
@@ -192,6 +191,17 @@ struct name groups_chain(struct draft *draft, char *const *group_ids, size_t cou
     write_groups(draft, group_ids, count, side, &rules);
     add_chain(draft, &name, &rules);
     return name;
+}
+
+struct name groups_chain(struct draft *draft, char *const *group_ids, size_t count,
+                         enum direction direction)
+{
+    return chain_of_groups(draft, group_ids, count, (struct side){.direction = direction});
+}
+
+struct name groups_public_chain(struct draft *draft, char *const *group_ids, size_t count)
+{
+    return chain_of_groups(draft, group_ids, count, (struct side){INGRESS, true});
 }
 
 /* ---- ACLs */

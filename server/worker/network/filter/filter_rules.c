@@ -16,6 +16,7 @@
 
 #define IS_DISCOVERY "icmpv6 type 135-136 ip6 hoplimit 255"
 #define CLOSING      "closing"
+#define KNOWN        "known-addresses"
 
 /* ---- the layout */
 
@@ -302,6 +303,47 @@ static void guard_published_ports(struct draft *draft)
     add_chain(draft, "machine-to-published", "output priority -140", &local);
 }
 
+static void add_known_address(Supervise__FilterSet *set, const char *text)
+{
+    uint32_t address;
+
+    if (ipv4_parse(text, &address) && address != 0)
+        filter_set_add_address(set, address);
+}
+
+/* The addresses at which other machines' awsvpc tasks arrive with their own (route_plan.h). */
+static void add_known_addresses(struct draft *draft)
+{
+    Supervise__FilterSet *set =
+        ruleset_add_set(draft->ruleset, FAMILY_INET, KNOWN, "type ipv4_addr");
+
+    for (size_t i = 0; i < draft->local_peer_count; i++) {
+        add_known_address(set, draft->local_peers[i]->address);
+        for (size_t j = 0; j < draft->layout->n_nodes; j++) {
+            const Network__Node *node = draft->layout->nodes[j];
+
+            for (size_t k = 0;
+                 node->worker_seq == draft->local_peers[i]->seq && k < node->n_listeners; k++)
+                if (listener_known_port(node->listeners[k]) != 0)
+                    add_known_address(set, node->listeners[k]->address);
+        }
+    }
+}
+
+/* Append the rules for a port that is open at all addresses. At a further address, another
+ * machine's tasks have that machine's source address, so it must not stand for its groups. */
+static void write_port_everywhere(struct draft *draft, const char *match, char *const *group_ids,
+                                  size_t count, struct buffer *out)
+{
+    if (!ruleset_set(draft->ruleset, KNOWN))
+        add_known_addresses(draft);
+    buffer_append_format(
+        out, "%1$s iifname != \"lo\" iifname != \"cais*\" ip daddr != @" KNOWN " goto %2$s\n",
+        match, groups_public_chain(draft, group_ids, count).text);
+    buffer_append_format(out, "%s goto %s\n", match,
+                         groups_chain(draft, group_ids, count, INGRESS).text);
+}
+
 struct host_ports {
     struct draft *draft;
     struct buffer *rules;
@@ -310,12 +352,15 @@ struct host_ports {
 static void write_host_port(void *context, const State__Binding *binding)
 {
     const struct host_ports *ports = context;
+    const struct machine_groups groups =
+        machine_groups_of(ports->draft->layout, ports->draft->input->own);
+    scope(buffer_fini) struct buffer match = {0};
 
-    buffer_append_format(ports->rules, "%s dport %u", binding->udp ? "udp" : "tcp",
-                         binding->host_port);
+    buffer_append_format(&match, "%s dport %u", binding->udp ? "udp" : "tcp", binding->host_port);
     if (binding->count > 1)
-        buffer_append_format(ports->rules, "-%u", binding->host_port + binding->count - 1);
-    buffer_append_format(ports->rules, " goto %s\n", worker_chain(ports->draft, INGRESS).text);
+        buffer_append_format(&match, "-%u", binding->host_port + binding->count - 1);
+    write_port_everywhere(ports->draft, buffer_text(&match), groups.ids, groups.count,
+                          ports->rules);
 }
 
 /* A host-mode task listens on all addresses. Its containers reach each other at localhost, and the
@@ -337,7 +382,7 @@ static void write_host_ports(struct draft *draft, struct buffer *out)
     buffer_append(out, rules.base, rules.len);
 }
 
-/* Write a rule up to the name of its chain. 0.0.0.0 stands for all addresses. */
+/* Write the conditions of a listener's rule. 0.0.0.0 stands for all addresses. */
 static void write_listener_match(const Network__Listener *listener, struct buffer *out)
 {
     char text[CIDR_TEXT_BYTES];
@@ -348,7 +393,7 @@ static void write_listener_match(const Network__Listener *listener, struct buffe
         buffer_append_format(out, "ip daddr %s ", ipv4_print(address, text));
     else if (cidr_of_address(listener->address, &block) && block.is_ipv6)
         buffer_append_format(out, "ip6 daddr %s ", cidr_print(&block, text));
-    buffer_append_format(out, "%s dport %u goto ", listener->udp ? "udp" : "tcp",
+    buffer_append_format(out, "%s dport %u", listener->udp ? "udp" : "tcp",
                          (uint16_t)listener->port);
 }
 
@@ -358,6 +403,7 @@ bool listener_rules_guard(const char *rules, const Network__Listener *socket)
 
     buffer_append_text(&rule, "\n");
     write_listener_match(socket, &rule);
+    buffer_append_text(&rule, " goto ");
     rules = strstr(rules, buffer_text(&rule));
     return rules && !text_starts_with(rules + rule.len, CLOSING "\n");
 }
@@ -367,12 +413,18 @@ static void write_listeners(struct draft *draft, const Network__Node *node, stru
     const Network__Attachment *attachment = node->attachment;
 
     for (size_t i = 0; i < node->n_listeners; i++) {
+        scope(buffer_fini) struct buffer match = {0};
+
         if (!listener_is_guarded(node->listeners[i]))
             continue;
-        write_listener_match(node->listeners[i], out);
-        buffer_append_format(
-            out, "%s\n",
-            groups_chain(draft, attachment->group_ids, attachment->n_group_ids, INGRESS).text);
+        write_listener_match(node->listeners[i], &match);
+        if (text_equals(node->listeners[i]->address, "0.0.0.0"))
+            write_port_everywhere(draft, buffer_text(&match), attachment->group_ids,
+                                  attachment->n_group_ids, out);
+        else
+            buffer_append_format(
+                out, "%s goto %s\n", buffer_text(&match),
+                groups_chain(draft, attachment->group_ids, attachment->n_group_ids, INGRESS).text);
     }
 }
 
@@ -383,7 +435,7 @@ static void write_closing_sockets(struct draft *draft, struct buffer *rules)
         if (listener_rules_guard(buffer_text(rules), draft->input->sockets[i]))
             continue;
         write_listener_match(draft->input->sockets[i], rules);
-        buffer_append_text(rules, CLOSING "\n");
+        buffer_append_text(rules, " goto " CLOSING "\n");
         if (!ruleset_has_chain(draft->ruleset, CLOSING))
             ruleset_add_chain(draft->ruleset, FAMILY_INET, CLOSING, "",
                               "jump " FILTER_ONGOING "\ndrop\n");
