@@ -102,6 +102,7 @@ struct task_needs {
     bool two;           /* Two containers, "web" and "side", with the same port mapping. */
     bool side_disabled; /* "side" has disableNetworking. */
     bool calls_machine; /* "web" has host-gateway in extraHosts. */
+    bool privileged;
     const Network__Attachment *attachment;
 };
 
@@ -144,6 +145,7 @@ static inline int up(const struct task_needs *needs, Supervise__Network **out, c
     web.n_port_mappings = needs->container_port || needs->range;
     web.port_mappings = mappings;
     side = web;
+    web.privileged = needs->privileged;
     web.n_extra_hosts = needs->calls_machine;
     web.extra_hosts = (Ecs__HostEntry *[]){&(Ecs__HostEntry){.ip_address = "host-gateway"}};
     side.name = "side";
@@ -317,6 +319,7 @@ static inline void serve(const Supervise__Network *network, const char *address,
 struct call {
     const char *address;
     uint16_t port;
+    uint16_t source_port;  /* 0: any. */
     bool expect_no_reply;  /* No reply is expected, so the timeout is short. */
     char reply[REPLY_MAX]; /* "" if nobody answered. */
 };
@@ -327,8 +330,12 @@ static inline int call_from_here(void *context)
     struct sockaddr_storage to = socket_address(call->address, call->port);
     struct timeval timeout = {.tv_sec = call->expect_no_reply ? 1 : HANG_S};
     scope(file_close) int fd = socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const struct sockaddr_storage from =
+        socket_address(to.ss_family == AF_INET ? "0.0.0.0" : "::", call->source_port);
     ssize_t n;
 
+    if (call->source_port)
+        ck_assert_int_eq(bind(fd, (const struct sockaddr *)&from, sizeof from), 0);
     /* Also applies to connect(). */
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);

@@ -135,6 +135,20 @@ TEST(a_task_reaches_neither_the_machine_nor_what_it_is_kept_from, .rows = 2)
     free_task_network(task);
 }
 
+TEST(a_task_does_not_call_nfs_servers_from_a_privileged_port)
+{
+    struct call call = {.address = ROUTER, .port = 2049, .source_port = 700};
+    Supervise__Network *task;
+
+    open_dual_stack();
+    task = task_up(one, 1, true);
+    serve(&outside, "::", 2049);
+    ck_assert_reply(task, ROUTER, 2049, MACHINE);
+    dial(task, &call);
+    ck_assert_str_eq(call.reply, "");
+    free_task_network(task);
+}
+
 TEST(a_bridge_has_ipv6_only_while_a_task_there_has)
 {
     static const char is_off[] = "cat /proc/sys/net/ipv6/conf/cais?*-*/disable_ipv6";

@@ -146,6 +146,27 @@ TEST(host_gateway_opens_the_machine_to_one_task_except_for_the_api, .rows = 2)
     free_task_network(neighbour);
 }
 
+TEST(only_a_privileged_task_calls_nfs_servers_from_a_privileged_port, .rows = 2)
+{
+    struct task_needs needs = {.dir = one, .address = "192.0.2.1", .task = 1, .mode = bridged[_i]};
+    struct call call = {.address = "192.0.2.2", .port = 2049, .source_port = 700};
+    Supervise__Network outside, *ordinary, *privileged;
+
+    open_outside(&outside);
+    ordinary = must_up(&needs);
+    needs.task = 2;
+    needs.privileged = true;
+    privileged = must_up(&needs);
+    serve(&outside, "0.0.0.0", 2049);
+    ck_assert_reply(ordinary, "192.0.2.2", 2049, "192.0.2.1");
+    dial(ordinary, &call);
+    ck_assert_str_eq(call.reply, "");
+    dial(privileged, &call);
+    ck_assert_str_eq(call.reply, "192.0.2.1");
+    free_task_network(ordinary);
+    free_task_network(privileged);
+}
+
 TEST(in_a_laboratory_tasks_reach_published_ports, .rows = 2)
 {
     Supervise__Network *web = must_up(&(struct task_needs){.dir = one,

@@ -19,6 +19,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/model/arn/arn.h"
+#include "server/model/task/capability.h"
 #include "server/model/task/container_names.h"
 #include "server/model/task/host_access.h"
 #include "server/system/clock.h"
@@ -353,6 +354,14 @@ static void copy_names(const struct network_request *request, Supervise__Network
             container_names_of(containers, request->container_count, &network->container_names);
 }
 
+static bool is_unprivileged(const struct network_request *request)
+{
+    for (size_t i = 0; i < request->container_count; i++)
+        if (capability_is_granted(request->containers[i], "CAP_SYS_ADMIN"))
+            return false;
+    return true;
+}
+
 static Supervise__Network *network_new(const struct network_request *request)
 {
     Supervise__Network *network = mem_new(Supervise__Network);
@@ -363,6 +372,7 @@ static Supervise__Network *network_new(const struct network_request *request)
     network->virtual_address = request->virtual_address;
     network->is_of_service = request->is_of_service;
     network->calls_machine = host_gateway_is_used(request->containers, request->container_count);
+    network->is_unprivileged = is_unprivileged(request);
     copy_names(request, network);
     if (request->cluster)
         network->cluster = mem_string(request->cluster);

@@ -251,8 +251,10 @@ static int write_sets(const struct worker_net *net, const struct records *all, s
     rules_write_listeners(net, buffer_text(&listeners), out);
     if (dns_server)
         rules_write_dns_server(net, dns_server, out);
-    if (has_ipv6(all))
+    if (has_ipv6(all)) {
         ipv6_rules_write_sets(net, apis, buffer_text(&listeners), out);
+        ipv6_rules_write_tasks(net, all->list, all->count, out);
+    }
     if (apis) {
         rules_write_blocked(net, apis, out);
         supervise__apis__free_unpacked(apis, NULL);

@@ -30,6 +30,7 @@ static const char table[] =
     "  map task_to_pool { type ipv4_addr : ipv4_addr; }\n"
     "  set own_addresses { type ipv4_addr; }\n"
     "  set machine_callers { type ipv4_addr; }\n"
+    "  set unprivileged { type ipv4_addr; }\n"
     "  set lab_host_ports { type ipv4_addr . inet_proto . inet_service; }\n"
     "  set kept_from { type ipv4_addr . inet_service; }\n"
     "  set listeners { type ipv4_addr . inet_service; }\n"
@@ -117,6 +118,7 @@ static const char table[] =
     "    tcp flags & (syn | rst) == syn oifname \"%1$s\" tcp option maxseg size set rt mtu\n"
     "    iifname \"%1$s\" ip daddr 169.254.0.0/16 meta l4proto { tcp, udp } th dport != 53 reject\n"
     "    iifname \"%1$s\" ip daddr . tcp dport @kept_from reject\n"
+    "    " RULES_NFS_AS_ROOT " ip saddr @unprivileged reject\n"
     /* A connection opened before its peer was known was masqueraded, and would appear to come from
      * the machine. */
     "    ip saddr @own_addresses ip daddr & 255.255.252.0 @peer_subnets"
@@ -178,6 +180,9 @@ static void write_network(const char *bridge, const Supervise__Network *network,
     for (size_t i = 0; i < network->n_containers; i++) {
         const Supervise__ContainerNetwork *container = network->containers[i];
 
+        if (network->is_unprivileged && container->interface)
+            buffer_append_format(out, "add element ip %s unprivileged { %s }\n", bridge,
+                                 container->interface->address);
         if (!shared)
             write_container(bridge, container, out);
         for (size_t j = 0; shared && j < container->n_host_bindings; j++)
@@ -207,6 +212,7 @@ void rules_write_flush(const struct worker_net *net, struct buffer *out)
                          "flush map ip %1$s task_to_pool\n"
                          "flush set ip %1$s own_addresses\n"
                          "flush set ip %1$s machine_callers\n"
+                         "flush set ip %1$s unprivileged\n"
                          "flush set ip %1$s lab_host_ports\n"
                          "flush set ip %1$s listeners\n"
                          "flush set ip %1$s listeners_anywhere\n"

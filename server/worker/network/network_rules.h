@@ -17,6 +17,7 @@
  *     managers, workers and the API trust local callers more than a task should be trusted. Nor
  *     can they reach the managers' API elsewhere, or cloud instance metadata at 169.254.169.254.
  *     A task with HOST_GATEWAY reaches the machine at the gateway's address, but not that API.
+ *   * An unprivileged task cannot call NFS servers from a privileged port.
  */
 #pragma once
 
@@ -27,6 +28,11 @@
 #include "server/base/bytes.h"
 #include "server/worker/network/network_subnet.h"
 #include "server/worker/network/nft.h"
+
+/* Matches a call that an NFS server would attribute to the machine's root: masquerading keeps a
+ * source port below 1024, and any container may bind one. */
+#define RULES_NFS_AS_ROOT                                                                          \
+    "ct direction original meta l4proto { tcp, udp } th sport < 1024 th dport 2049"
 
 /* Append the nft commands that create the worker's table (replacing an old one), that empty its
  * sets, and that fill the sets from the networks. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "server/model/network/cidr.h"
+#include "server/worker/network/network_rules.h"
 #include "server/worker/network/public/ipv6.h"
 
 /* Cloud metadata endpoints, which serve the host's credentials. Each cloud has its own IPv6
@@ -17,6 +18,7 @@ static const char table[] =
     "table ip6 %1$s {\n"
     "  set kept_from { type ipv6_addr . inet_service; }\n"
     "  set listeners { type ipv6_addr . inet_service; }\n"
+    "  set unprivileged { type ipv6_addr; }\n"
     "  chain nat_leaving {\n"
     "    type nat hook postrouting priority 100\n"
     "    ip6 saddr %2$s/%3$d ip6 daddr != { " VPC_IPV6_ADDRESSES ", fe80::/10, ff00::/8 }"
@@ -44,6 +46,7 @@ static const char table[] =
     "    tcp flags & (syn | rst) == syn tcp option maxseg size set rt mtu\n"
     "    ip6 daddr { " CLOUD_METADATA " } meta l4proto { tcp, udp } th dport != 53 reject\n"
     "    ip6 daddr . tcp dport @kept_from reject\n"
+    "    " RULES_NFS_AS_ROOT " ip6 saddr @unprivileged reject\n"
     "  }\n"
     "}\n";
 
@@ -76,6 +79,17 @@ void ipv6_rules_write_sets(const struct worker_net *net, const Supervise__Apis *
         write_element(net->name, "kept_from", apis->addresses[i], out);
     for (const char *end; (end = strchr(listeners, '\n')); listeners = end + 1)
         write_element(net->name, "listeners", listeners, out);
+}
+
+void ipv6_rules_write_tasks(const struct worker_net *net, Supervise__Network *const *networks,
+                            size_t count, struct buffer *out)
+{
+    buffer_append_format(out, "flush set ip6 %s unprivileged\n", net->name);
+    for (size_t i = 0; i < count; i++)
+        if (networks[i]->is_unprivileged && networks[i]->interface &&
+            *networks[i]->interface->ipv6_address)
+            buffer_append_format(out, "add element ip6 %s unprivileged { %s }\n", net->name,
+                                 networks[i]->interface->ipv6_address);
 }
 
 void ipv6_rules_write_removal(const struct worker_net *net, struct buffer *out)

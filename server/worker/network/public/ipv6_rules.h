@@ -14,6 +14,8 @@
 void ipv6_rules_write_table(const struct worker_net *net, struct buffer *out);
 void ipv6_rules_write_sets(const struct worker_net *net, const Supervise__Apis *apis,
                            const char *listeners, struct buffer *out);
+void ipv6_rules_write_tasks(const struct worker_net *net, Supervise__Network *const *networks,
+                            size_t count, struct buffer *out);
 
 /* Append commands that remove the table. They succeed if it does not exist. */
 void ipv6_rules_write_removal(const struct worker_net *net, struct buffer *out);
