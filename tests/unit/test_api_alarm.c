@@ -4,6 +4,8 @@
 
 #include "server/api/cloudwatch/alarms/tables.h"
 #include "server/api/kit/tables_write.h"
+#include "server/api/state/tables_write.h"
+#include "server/services/sns/api/alarm_rights.h"
 #include "server/services/sns/api/tables.h"
 #include "tests/unit/api_cluster.h"
 #include "tests/unit/cases.h"
@@ -343,6 +345,57 @@ TEST(each_state_runs_its_own_actions, .rows = ROWS(action_lists))
     ck_assert_uint_eq(notifications.count, notified ? 1 : 0);
     if (notified)
         ck_assert_str_eq(text_at(notifications.message, "NewStateValue"), notified);
+}
+
+#define ALLOW(principal, more)                                                                     \
+    "{\"Effect\":\"Allow\",\"Action\":\"SNS:Publish\",\"Resource\":\"" TOPIC                       \
+    "\",\"Principal\":" principal more "}"
+#define SERVICE(name)    "{\"Service\":\"" name ".amazonaws.com\"}"
+#define WHEN(key, value) ",\"Condition\":{\"StringEquals\":{\"" key "\":\"" value "\"}}"
+
+static const struct {
+    const char *statement;
+    unsigned level;
+    bool is_allowed;
+} topic_policies[] = {
+    {ALLOW(SERVICE("cloudwatch"), WHEN("aws:SourceArn", ALARM_ARN "web cpu")), 5, true},
+    {ALLOW(SERVICE("cloudwatch"), WHEN("aws:SourceArn", ALARM_ARN "other")), 5, false},
+    {ALLOW("{\"AWS\":\"*\"}", WHEN("AWS:SourceOwner", "000000000000")), 5, true}, /* The default. */
+    {ALLOW(SERVICE("events"), ""), 5, false},
+    {ALLOW(SERVICE("events"), ""), 4, false},
+};
+
+TEST(a_topic_s_policy_applies_to_alarms_from_level_5, .rows = ROWS(topic_policies))
+{
+    scope(text_free) char *policy =
+        mem_format("{\"Statement\":[%s]}", topic_policies[_i].statement);
+    scope(inspection_free) Operator__Inspection *inspection = inspection_new("cluster");
+    scope(notifications_fini) struct notifications notifications = {0};
+    scope(settings_record_free) State__Settings *settings = NULL;
+    scope(txn_abort) struct txn *txn = NULL;
+    Ecs__MapEntry entry = ECS__MAP_ENTRY__INIT, *entries[] = {&entry};
+    State__Topic topic = STATE__TOPIC__INIT;
+
+    make_topic();
+    change("PutMetricAlarm", full_alarm);
+    entry.key = "Policy";
+    entry.value = policy;
+    topic.name = "ops";
+    topic.attributes = entries;
+    topic.n_attributes = 1;
+    ck_assert_int_eq(env_write(world.env, &txn), 0);
+    ck_assert_int_eq(table_put(txn, &topic_table, &topic), 0);
+    ck_assert_int_eq(table_settings(txn, &settings), 0);
+    settings->level = topic_policies[_i].level;
+    ck_assert_int_eq(table_put_settings(txn, settings), 0);
+    ck_assert_int_eq(
+        inspect_alarm_rights(&(struct render){.txn = txn, .settings = settings}, inspection), 0);
+    ck_assert_int_eq(inspection->n_findings == 0, topic_policies[_i].is_allowed);
+    ck_assert_int_eq(txn_commit(steal(txn)), 0);
+
+    set_state("web cpu", "ALARM");
+    read_notifications(&notifications);
+    ck_assert_uint_eq(notifications.count, topic_policies[_i].is_allowed || settings->level < 5);
 }
 
 TEST(history_has_what_happened)

@@ -86,6 +86,7 @@ enum level_change {
     LEVEL_UNUSED_CERTIFICATES = 4, /* A new ACME certificate is renewed only while it is used. */
     LEVEL_ZONE_DELEGATION = 4,     /* A new public zone inside another waits for its delegation. */
 
+    LEVEL_ALARM_RIGHTS = 5,        /* A topic's policy applies to alarms. */
     LEVEL_CLOSED_TO_OUTSIDERS = 5, /* Other machines need HTTPS, and get no private names. */
     LEVEL_DEFAULT_BACKUPS = 5,     /* Data is backed up without a repository of its own. */
     LEVEL_DEFAULT_GROUP = 5,       /* The default group filters listeners, ports and mounts. */

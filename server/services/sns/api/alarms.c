@@ -2,11 +2,14 @@
 
 #include "proto/codec/json.h"
 #include "server/api/cloudwatch/alarms/names.h"
+#include "server/migrations/state/levels.h"
+#include "server/services/sns/api/alarm_rights.h"
 #include "server/services/sns/api/names.h"
 #include "server/services/sns/api/publish_write.h"
 
 /* The notification for a state change. Every topic gets the same text. */
 struct notification {
+    const State__Settings *settings;
     const State__Alarm *alarm;
     struct buffer subject, message;
 };
@@ -23,17 +26,25 @@ static int publish(struct apply *a, const struct notification *notification, con
         .subject = (const char *)notification->subject.base,
         .message = (const char *)notification->message.base,
     };
-    int r = sns_publish(a, &publication);
+    const char *error;
+    bool is_refused = false;
+    int r = apply_is_before(a, LEVEL_ALARM_RIGHTS)
+                ? 0
+                : topic_refuses_alarm(a->txn, notification->settings, topic_arn,
+                                      notification->alarm->name, &is_refused);
 
+    if (r == 0 && !is_refused)
+        r = sns_publish(a, &publication);
     if (r < 0)
         return err_up(r);
-    summary = mem_format("%s action %s", r == 0 ? "Successfully executed" : "Failed to execute",
+    error = is_refused ? "\"The topic's policy does not allow " ALARMS_PRINCIPAL " to publish\""
+            : r == PUBLISH_NO_TOPIC ? "\"Resource not found\""
+            : r == PUBLISH_FULL     ? "\"Too many messages wait\""
+                                    : NULL;
+    summary = mem_format("%s action %s", error ? "Failed to execute" : "Successfully executed",
                          topic_arn);
     data = mem_format("{\"version\":\"1.0\",\"actionState\":\"%s\",\"error\":%s}",
-                      r == 0 ? "Succeeded" : "Failed",
-                      r == 0                  ? "null"
-                      : r == PUBLISH_NO_TOPIC ? "\"Resource not found\""
-                                              : "\"Too many messages wait\"");
+                      error ? "Failed" : "Succeeded", error ? error : "null");
     return err_up(alarm_add_history(a, notification->alarm,
                                     STATE__ALARM_EVENT_KIND__ALARM_EVENT_ACTION, summary, data));
 }
@@ -78,6 +89,7 @@ int alarm_notify_topics(struct apply *a, const struct alarm_change *change)
     alarm_message(settings, change, &message);
     buffer_text(&subject);
     buffer_text(&message);
+    notification.settings = settings;
     notification.subject = subject;
     notification.message = message;
     for (size_t i = 0; i < actions.count && r == 0; i++)

@@ -4,6 +4,7 @@
 #include "server/api/iam/unsupported.h"
 #include "server/api/text.h"
 #include "server/base/text.h"
+#include "server/services/sns/api/alarm_rights.h"
 #include "server/services/sns/api/alarms.h"
 #include "server/services/sns/api/api.h"
 #include "server/services/sns/api/attributes.h"
@@ -35,4 +36,5 @@ static int search_topics(struct txn *txn, const struct policy_search *search)
 const struct hooks sns_hooks = {
     .alarm_changed = alarm_notify_topics,
     .search_policies = search_topics,
+    .inspect = inspect_alarm_rights,
 };
