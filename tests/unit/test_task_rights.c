@@ -513,6 +513,23 @@ TEST(an_upgrade_exempts_the_roles_without_which_tasks_would_not_start)
     close_access();
 }
 
+TEST(an_upgrade_exempts_the_role_of_an_older_revision_that_a_target_runs, .rows = 2)
+{
+    world_level = 4;
+    open_access();
+    call_ok_as(&administrator, "ecs:RegisterTaskDefinition",
+               "{'family':'job'," FETCH SECRET("only-on-a-worker") "}");
+    call_ok_as(&administrator, "ecs:RegisterTaskDefinition", "{'family':'job'," IMAGE("i") "}");
+    set_variable("definition", mem_string(ARN "task-definition/job:1"));
+    if (_i)
+        call_ok_as(&administrator, "scheduler:CreateSchedule", TASK_SCHEDULE);
+    else
+        call_ok_as(&administrator, "events:PutTargets", TASK_TARGET("job:1", ""));
+    world_upgrade();
+    ck_assert(may_start("job"));
+    close_access();
+}
+
 /* ---- containers' output in events */
 
 static bool reads_only_web(void *context, const char *service)

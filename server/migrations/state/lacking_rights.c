@@ -17,9 +17,12 @@
 #include "server/base/fnv.h"
 #include "server/base/text.h"
 #include "server/migrations/state/steps.h"
+#include "server/model/arn/arn.h"
 #include "server/model/efs/efs_volume.h"
 #include "server/services/codedeploy/api/api.h"
 #include "server/services/codedeploy/api/tables.h"
+#include "server/services/events/api/tables.h"
+#include "server/services/events/api/targets/target.h"
 
 enum {
     PAIRS_MAX = 100000, /* Of a caller and a definition. Each evaluates policies. */
@@ -201,7 +204,7 @@ int find_service_roles_without_rights(struct upgrade_search *search)
     return err_up(groups.error ?: services.error);
 }
 
-/* ---- the definitions in use: each family's newest, and those of deployments */
+/* ---- the definitions in use: each family's newest, and those of deployments and targets */
 
 struct definitions {
     State__TaskDefinition **items;
@@ -228,20 +231,51 @@ static void definitions_fini_scoped(struct definitions *definitions)
     definitions_fini(definitions);
 }
 
-static int add_deployed(struct txn *txn, const State__Deployment *deployment,
+static int add_revision(struct txn *txn, const char *family, uint32_t revision,
                         struct definitions *out)
 {
     State__TaskDefinition *definition;
     int r;
 
     for (size_t i = 0; i < out->n_items; i++)
-        if (out->items[i]->revision == deployment->revision &&
-            text_equals(out->items[i]->family, deployment->family))
+        if (out->items[i]->revision == revision && text_equals(out->items[i]->family, family))
             return 0;
-    r = table_task_definition(txn, deployment->family, deployment->revision, &definition);
+    r = table_task_definition(txn, family, revision, &definition);
     if (r == 0)
         ADD(out, items, definition);
     return r < 0 ? err_up(r) : 0;
+}
+
+/* A target without a revision runs its family's newest. */
+static int add_target(struct txn *txn, const Events__Target *target, struct definitions *out)
+{
+    const char *arn =
+        target && target->ecs_parameters ? target->ecs_parameters->task_definition_arn : NULL;
+    scope(text_free) char *family = NULL;
+    uint32_t revision;
+
+    if (!arn || arn_parse_task_definition(arn, &family, &revision) != 0 || revision == 0)
+        return 0;
+    return err_up(add_revision(txn, family, revision, out));
+}
+
+static int add_targets(struct txn *txn, struct definitions *out)
+{
+    scope(scan_fini) struct scan rules = scan_all(txn, &event_rule_table);
+    scope(scan_fini) struct scan schedules = scan_all(txn, &schedule_table);
+    const State__EventRule *rule;
+    const State__Schedule *schedule;
+
+    for (; !are_too_many(out) && scan_next(&rules, &rule); out->record_count++)
+        for (size_t i = 0; i < rule->n_targets && rules.error == 0; i++)
+            rules.error = add_target(txn, rule->targets[i]->spec, out);
+    for (; !are_too_many(out) && scan_next(&schedules, &schedule); out->record_count++) {
+        scope(event_target_free) Events__Target *target =
+            target_of_schedule(schedule->spec->target);
+
+        schedules.error = add_target(txn, target, out);
+    }
+    return err_up(rules.error ?: schedules.error);
 }
 
 static int definitions_read(struct txn *txn, struct definitions *out)
@@ -261,8 +295,8 @@ static int definitions_read(struct txn *txn, struct definitions *out)
         ADD(out, items, (State__TaskDefinition *)scan_take(&all));
     }
     for (; !are_too_many(out) && scan_next(&deployments, &deployment); out->record_count++)
-        deployments.error = add_deployed(txn, deployment, out);
-    return err_up(all.error ?: deployments.error);
+        deployments.error = add_revision(txn, deployment->family, deployment->revision, out);
+    return err_up(all.error ?: deployments.error ?: add_targets(txn, out));
 }
 
 static char *definition_subject(const State__TaskDefinition *definition)
