@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "server/api/elbv2/group/local_targets.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/api/operator/backups.h"
 #include "server/api/operator/doctor/nat_gateways.h"
@@ -92,8 +93,9 @@ static int inspect_state(const struct manager *manager, struct buffer *out)
     for (size_t i = 0; i < component_count && r == 0; i++)
         if (component_catalog[i]->inspect)
             r = component_catalog[i]->inspect(options, txn, inspection);
-    if (r == 0 && options->lab_panel)
-        r = inspect_nat_gateways(txn, inspection);
+    if (r == 0)
+        r = options->lab_panel ? inspect_nat_gateways(txn, inspection)
+                               : inspect_local_targets(txn, inspection);
     if (r == 0)
         r = survival_inspect(txn, clock_steady_ms() + SIMULATION_MS, inspection);
     if (r == 0)

@@ -2,6 +2,7 @@
  * load balancers and roles that earlier releases stored. */
 #include "server/api/ec2/map/map.h"
 #include "server/api/elbv2/configuration.h"
+#include "server/api/elbv2/group/local_targets.h"
 #include "server/api/iam/tables.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/operator/doctor/exposure.h"
@@ -201,6 +202,22 @@ TEST(the_map_has_the_port_of_a_listener_without_groups_for_the_overlay, .rows = 
     ck_assert_int_eq(map_add_nodes(w.txn, layout), 0);
     ck_assert_uint_eq(layout->nodes[0]->listeners[0]->port, 0);
     ck_assert_uint_eq(layout->nodes[0]->listeners[0]->open_port, _i ? 80 : 0);
+}
+
+TEST(a_stored_loopback_target_is_reported)
+{
+    scope(inspection_free) Operator__Inspection *inspection = inspection_new("cluster");
+    scope(target_group_record_free) State__TargetGroup *group = NULL;
+    scope(text_free) char *arn = NULL;
+
+    call(ELB "CreateTargetGroup", "{'Name':'old','Protocol':'HTTP','Port':80,'TargetType':'ip'}");
+    ck_assert_int_eq(table_target_group_by_name(w.txn, "old", &group), 0);
+    arn = target_group_arn(&w.settings, group);
+    call(ELB "RegisterTargets",
+         "{'TargetGroupArn':'%s','Targets':[{'Id':'127.0.0.1'},{'Id':'192.0.2.1'}]}", arn);
+    ck_assert_int_eq(inspect_local_targets(w.txn, inspection), 0);
+    ck_assert_uint_eq(inspection->n_findings, 1);
+    ck_assert_ptr_nonnull(strstr(inspection->findings[0]->text, "127.0.0.1:80"));
 }
 
 TEST(the_shared_address_of_a_lab_serves_all)

@@ -2,6 +2,9 @@
 
 #include "proto/codec/problem.h"
 #include "proto/elbv2.pb-c.h"
+#include "server/api/elbv2/tables.h"
+#include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/model/network/cidr.h"
 
 /* Linux delivers connections for 0.0.0.0 to the machine itself. */
@@ -26,4 +29,33 @@ Command__Problem *local_target_problem(const ProtobufCMessage *request)
                                "target must not have.",
                                registration->targets[i]->id);
     return NULL;
+}
+
+static void inspect_group(const State__TargetGroup *group, Operator__Inspection *inspection)
+{
+    static const struct finding_kind kind = {
+        SEVERITY_PROBLEM, "exposure",
+        "Register the program at another address of its machine, and deregister this target "
+        "(docs/reference/load-balancing.md)."};
+    scope(text_free) char *subject = mem_format("target group %s", group->spec->name);
+
+    for (size_t i = 0; i < group->n_targets; i++) {
+        const State__Target *target = group->targets[i];
+
+        if (!target->worker_seq && !target->drain_until_ms && is_local_target(target->id))
+            inspection_add(inspection, &kind, subject,
+                           "its target %s:%u is a loopback or link-local address, where programs "
+                           "may trust every caller",
+                           target->id, target->port);
+    }
+}
+
+int inspect_local_targets(struct txn *txn, Operator__Inspection *inspection)
+{
+    scope(scan_fini) struct scan scan = scan_all(txn, &target_group_table);
+    const State__TargetGroup *group;
+
+    while (scan_next(&scan, &group))
+        inspect_group(group, inspection);
+    return err_up(scan.error);
 }

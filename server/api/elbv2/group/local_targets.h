@@ -7,6 +7,11 @@
 #pragma once
 
 #include "proto/command.pb-c.h"
+#include "server/model/doctor/findings.h"
+#include "storage/env/env.h"
 
 /* Return NULL if the request registers no such target, or else a problem that the caller frees. */
 Command__Problem *local_target_problem(const ProtobufCMessage *request);
+
+/* Report such targets that an earlier release has registered. */
+int inspect_local_targets(struct txn *txn, Operator__Inspection *inspection);
