@@ -2,14 +2,16 @@
 
 The disk is a sparse file, and tasks fill it with fallocate, which writes no data.
 """
+import json
 import os
 import subprocess
+import urllib.request
 
 import pytest
 
 import container_images
 import machines
-from harness import wait_until
+from harness import SIGNED, wait_until
 
 pytestmark = pytest.mark.skipif(bool(machines.missing()), reason=str(machines.missing()))
 
@@ -80,6 +82,41 @@ def test_only_the_task_that_fills_the_disk_is_stopped(site, disk):
     assert described(site, modest)["lastStatus"] == "RUNNING"
     site.client().stop_task(task=modest)
     wait_until("the disk is empty again", lambda: free_bytes(disk) > 27 << 30)
+
+
+def test_a_task_is_stopped_for_a_file_that_it_has_deleted(site, disk):
+    task = run(site, "hiding", "exec 3>/tmp/file; rm /tmp/file; i=0; while fallocate -o $((i*512))M -l 512M /proc/self/fd/3; do i=$((i+1)); done; "
+                               "exec sleep 1000")
+    assert "disk is nearly full" in stopped_reason(site, task)
+    wait_until("its file is gone", lambda: free_bytes(disk) > 27 << 30)
+
+
+def test_a_task_is_stopped_for_its_logs_which_are_then_removed(site, disk):
+    task = run(site, "talkative", "while echo line; do sleep 0.2; done")
+    log = disk / "a" / "tasks" / task.rsplit("/", 1)[1] / "main.stdout.log"
+    wait_until("it logs", log.exists)
+    machines.run("fallocate", "--keep-size", "--length", str(free_bytes(disk) - (512 << 20)), log)  # As if its max-size were that large.
+    assert "disk is nearly full" in stopped_reason(site, task)
+    wait_until("its logs are gone", lambda: free_bytes(disk) > 27 << 30)
+
+
+def test_a_task_is_stopped_for_its_ebs_volume(site, disk):
+    def post(operation, **request):  # Debian's botocore is older than these members.
+        urllib.request.urlopen(urllib.request.Request(site.client().meta.endpoint_url, json.dumps(request).encode(), {
+            "Content-Type": "application/x-amz-json-1.1", "X-Amz-Target": f"AmazonEC2ContainerServiceV20141113.{operation}", **SIGNED})).close()
+
+    post("RegisterTaskDefinition", family="ebs", networkMode="none", volumes=[{"name": "v", "configuredAtLaunch": True}], containerDefinitions=[
+        {"name": "main", "image": site.image, "memory": 64, "mountPoints": [{"sourceVolume": "v", "containerPath": "/v"}], "stopTimeout": 1,
+         "command": ["sh", "-c", "fallocate -l 4G /v/file; while touch /v/file; do sleep 0.2; done"]}])
+    post("CreateService", serviceName="ebs", taskDefinition="ebs", desiredCount=1,
+         volumeConfigurations=[{"name": "v", "managedEBSVolume": {"sizeInGiB": 5, "roleArn": "any"}}])
+    (task,) = wait_until("it has a task", lambda: site.client().list_tasks(serviceName="ebs")["taskArns"])
+    wait_until("it runs", lambda: described(site, task)["lastStatus"] == "RUNNING")
+    machines.run("fallocate", "--length", str(free_bytes(disk) - (512 << 20)), disk / "filler")  # The volume's image stays sparse.
+    reason = stopped_reason(site, task)
+    (disk / "filler").unlink()
+    site.client().delete_service(service="ebs", force=True)
+    assert "disk is nearly full" in reason
 
 
 def test_the_manager_accepts_changes_after_a_shared_volume_has_filled_the_disk(site, disk):

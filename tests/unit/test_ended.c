@@ -66,7 +66,7 @@ static const struct {
     const char *kept;
 } bounds[] = {
     {0, "0123"}, {4 * LOG_BYTES, "0123"}, {4 * LOG_BYTES - 1, "023"}, {2 * LOG_BYTES, "23"},
-    {1, "3"}, /* The newest task is always kept, because it is the most likely to be requested. */
+    {1, "3"}, /* The newest task is kept, because it is the most likely to be requested. */
 };
 
 TEST(the_oldest_go_until_the_rest_fits, .rows = ROWS(bounds))

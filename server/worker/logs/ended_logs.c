@@ -124,7 +124,8 @@ int ended_prune(const char *dir, uint64_t max_bytes)
 
     for (size_t i = 0; i < ended.count && r == 0; i++) {
         bytes += ended.entries[i].bytes;
-        if (i >= ENDED_KEPT || (i > 0 && max_bytes && bytes > MIN(max_bytes, fair)))
+        if (i >= ENDED_KEPT ||
+            (max_bytes && bytes > (i > 0 ? MIN(max_bytes, fair) : MAX(max_bytes, fair))))
             r = remove_logs(dir, &ended.entries[i]);
     }
     return err_up(r);

@@ -6,9 +6,13 @@
 
 #include "server/base/mem.h"
 #include "server/base/must.h"
+#include "server/base/text.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
+#include "server/worker/runtime/deleted_files.h"
 #include "server/worker/runtime/task_dir.h"
+#include "server/worker/volumes/task_disk.h"
+#include "storage/files/directory.h"
 
 #define GIB ((uint64_t)1 << 30)
 
@@ -30,6 +34,11 @@ static bool lacks_bytes(const struct statvfs *disk)
 static bool lacks_inodes(const struct statvfs *disk)
 {
     return disk->f_favail < disk->f_files / LOW_DIVISOR;
+}
+
+static bool is_nearly_full(const struct statvfs *disk)
+{
+    return lacks_bytes(disk) || lacks_inodes(disk);
 }
 
 enum eviction_cause eviction_decide(const struct statvfs *disk, struct tree_size size,
@@ -78,25 +87,21 @@ struct evictor {
     bool is_busy, is_closed, is_timer_open;
     /* The pool thread's, while `is_busy`. */
     struct statvfs disk;
+    struct process_table processes; /* Empty unless the disk is nearly full. */
     struct victim largest;
     uint64_t took_ms;
     int64_t previous_s; /* When the previous pass began, by the clock of files' times. */
 };
 
-static uint64_t limit_of(const struct evictor *evictor, const char *path)
+static uint64_t limit_of(const struct evictor *evictor,
+                         const Ecs__RegisterTaskDefinitionRequest *definition)
 {
-    uint64_t gib = evictor->is_fargate ? FARGATE_GIB : 0;
-    Supervise__Spec *spec;
-
-    if (task_dir_read_spec(path, &spec) != 0)
-        return 0;
-    if (spec->definition && spec->definition->ephemeral_storage)
-        gib = (uint64_t)spec->definition->ephemeral_storage->size_in_gib;
-    supervise__spec__free_unpacked(spec, NULL);
-    return gib * GIB;
+    if (definition && definition->ephemeral_storage)
+        return (uint64_t)definition->ephemeral_storage->size_in_gib * GIB;
+    return evictor->is_fargate ? FARGATE_GIB * GIB : 0;
 }
 
-/* Logs have their own limits. */
+/* Measure what counts towards ephemeralStorage. */
 static struct tree_size measure(const char *task_path)
 {
     static const char *const parts[] = {"containers", "volumes", "work"};
@@ -108,6 +113,39 @@ static struct tree_size measure(const char *task_path)
         tree_add_size(path, &size);
     }
     return size;
+}
+
+static void add_ebs_volumes(const char *task_path,
+                            const Ecs__RegisterTaskDefinitionRequest *definition,
+                            struct tree_size *size)
+{
+    const uint64_t files = size->files; /* They have inodes of their own. */
+
+    for (size_t i = 0; definition && i < definition->n_volumes; i++) {
+        scope(text_free) char *path =
+            mem_format("%s/volumes/%s/" TASK_DISK_DATA, task_path, definition->volumes[i]->name);
+
+        if (definition->volumes[i]->configured_at_launch)
+            tree_add_size(path, size);
+    }
+    size->files = files;
+}
+
+/* Most tasks log all the time, so that counts as writing only if the logs are the larger part. */
+static void add_logs(const char *task_path, struct tree_size *size)
+{
+    scope(directory_close) DIR *dir = opendir(task_path);
+    struct tree_size logs = {0};
+
+    for (const char *name; (name = directory_read(dir, NULL));) {
+        scope(text_free) char *path = mem_format("%s/%s", task_path, name);
+
+        if (text_ends_with(name, ".log") || text_ends_with(name, ".marks"))
+            tree_add_size(path, &logs);
+    }
+    if (logs.bytes > size->bytes)
+        size->changed_s = MAX(size->changed_s, logs.changed_s);
+    size->bytes += logs.bytes;
 }
 
 void eviction_send(const char *dir, const char *task_id, struct tree_size size,
@@ -128,26 +166,52 @@ static bool is_larger(const struct statvfs *disk, struct tree_size a, struct tre
 }
 
 /* If the largest task is over its limit, stopping that one is enough. */
-static void check_task(void *context, const char *task_id)
+static void check_size(struct evictor *evictor, const char *task_id, const char *path,
+                       const Ecs__RegisterTaskDefinitionRequest *definition)
 {
-    struct evictor *evictor = context;
     const struct statvfs *disk = &evictor->disk;
-    scope(text_free) char *path = task_dir_path(evictor->dir, task_id);
-    uint64_t limit_bytes = limit_of(evictor, path);
+    const uint64_t limit_bytes = limit_of(evictor, definition);
     enum eviction_cause cause;
     struct tree_size size;
 
-    if (!limit_bytes && !lacks_bytes(disk) && !lacks_inodes(disk))
+    if (!limit_bytes && !is_nearly_full(disk))
         return;
     size = measure(path);
     cause = eviction_decide(disk, size, limit_bytes, evictor->previous_s);
-    if (cause == EVICTION_OVER_LIMIT)
+    if (cause == EVICTION_OVER_LIMIT) {
         eviction_send(evictor->dir, task_id, size, cause);
+    } else if (is_nearly_full(disk)) {
+        deleted_files_add_size(&evictor->processes, task_dir_lock_holder(path), path, &size);
+        add_ebs_volumes(path, definition, &size);
+        add_logs(path, &size);
+        cause = eviction_decide(disk, size, 0, evictor->previous_s);
+    }
     if (cause != EVICTION_NONE && is_larger(disk, size, evictor->largest.size)) {
         free(evictor->largest.id);
         evictor->largest =
             (struct victim){cause == EVICTION_DISK_FULL ? mem_string(task_id) : NULL, size};
     }
+}
+
+static void check_task(void *context, const char *task_id)
+{
+    struct evictor *evictor = context;
+    scope(text_free) char *path = task_dir_path(evictor->dir, task_id);
+    Supervise__Spec *spec;
+
+    if (task_dir_read_spec(path, &spec) != 0)
+        return;
+    check_size(evictor, task_id, path, spec->definition);
+    supervise__spec__free_unpacked(spec, NULL);
+}
+
+static void check_tasks(struct evictor *evictor)
+{
+    if (is_nearly_full(&evictor->disk))
+        process_table_init(&evictor->processes);
+    (void)task_dir_each(evictor->dir, check_task, evictor);
+    process_table_fini(&evictor->processes);
+    evictor->processes = (struct process_table){0};
 }
 
 /* Files' times come from a coarser clock, which may be a tick behind. */
@@ -163,7 +227,7 @@ static void run_pass(uv_work_t *work)
     int64_t began_s = file_time_s();
 
     if (statvfs(evictor->dir, &evictor->disk) == 0)
-        (void)task_dir_each(evictor->dir, check_task, evictor);
+        check_tasks(evictor);
     if (evictor->largest.id)
         eviction_send(evictor->dir, evictor->largest.id, evictor->largest.size, EVICTION_DISK_FULL);
     free(evictor->largest.id);

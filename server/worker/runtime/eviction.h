@@ -1,7 +1,8 @@
 /*
  * Stops tasks whose own files take too much of the worker's disk, as the kubelet does. These are
  * the files that end with the task: what its containers have changed, and its task-scoped volumes.
- * Shared volumes are not counted, because stopping a task would not free them.
+ * On a nearly full disk, its EBS volumes, its logs and its deleted files count too. Shared volumes
+ * are not counted, because stopping a task would not free them.
  *
  * A default ext4 has no quotas for directories, so the agent measures periodically, on a pool
  * thread. It sends EVICTION_SIGNAL to the supervisor, with the cause as the signal's value. That
