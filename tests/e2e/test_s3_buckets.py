@@ -676,6 +676,16 @@ def test_settings_survive_the_leader(lab, s3):
     assert len(wait_until("the next leader", lambda: s3.get_bucket_acl(Bucket="steady"))["Grants"]) == 3
 
 
+def test_an_object_with_a_kms_key_is_refused_with_the_reason(s3):
+    s3.create_bucket(Bucket="keyless")
+    kms = {"Bucket": "keyless", "Key": "a", "ServerSideEncryption": "aws:kms"}
+    for write in (lambda: s3.put_object(Body=b"a", **kms),
+                  lambda: s3.copy_object(CopySource="keyless/plain", **kms),
+                  lambda: s3.create_multipart_upload(**kms)):
+        with pytest.raises(s3.exceptions.ClientError, match="InvalidArgument.*aws:kms.*AES256"):
+            write()
+
+
 def test_encrypted_objects_survive_the_store_and_nothing_outlives_the_lab(lab, s3, store):
     text = os.urandom(4096)
     s3.create_bucket(Bucket="safe")

@@ -5,6 +5,7 @@
 #include "server/base/must.h"
 #include "server/base/text.h"
 #include "server/services/s3/api/document.h"
+#include "server/services/s3/manager/s3_bucket.h"
 #include "server/sigv4/canonical.h"
 
 #define VERSIONING_QUERY "?versioning="
@@ -518,6 +519,15 @@ static bool names_store_page(const struct s3_seaweed *s)
     return text_in_list(bucket, CHOICES("buckets", "get-table"));
 }
 
+/* Without a key service, the store fails such an upload, and writes such a copy in plain text. */
+static bool wants_kms(const struct s3_seaweed *s)
+{
+    const char *algorithm =
+        MHD_lookup_connection_value(s->connection, MHD_HEADER_KIND, S3_ENCRYPTION_HEADER);
+
+    return algorithm && text_starts_with(algorithm, "aws:kms");
+}
+
 static int check_operation(struct s3_seaweed *s)
 {
     const struct s3_request *request = s->request;
@@ -528,6 +538,10 @@ static int check_operation(struct s3_seaweed *s)
         return s3_refuse(&s->refusal, "InvalidBucketName", 400,
                          "The store (SeaweedFS) uses the path /%s for itself.",
                          request->name.bucket);
+    if (row->creates_object && wants_kms(s))
+        return s3_refuse(&s->refusal, "InvalidArgument", 400,
+                         "The store (SeaweedFS) cannot encrypt with aws:kms. "
+                         "Set " S3_ENCRYPTION_HEADER " to AES256.");
     if (row->lists_keys)
         return list(s);
     if (request->object_count > 0)
