@@ -285,6 +285,22 @@ TEST(a_drain_moves_a_group_in_one_command_and_the_workers_swap_their_roles)
     ck_assert_uint_eq(volume_named("a")->standby->group, volume_named("b")->standby->group);
 }
 
+TEST(an_obstacle_of_only_one_volume_of_a_group_is_cleared, .rows = 2)
+{
+    Volume__PlaceStandby *command = (void *)message_new(&volume__place_standby__descriptor);
+
+    add_pair();
+    command->source_seq = W1;
+    ADD(command, volume_seqs, volume_named(_i ? "a" : "b")->seq);
+    call("DrainWorker", "{'name':'w2'}");
+    propose(&command->base);
+    message_free(&command->base);
+    ck_assert(standby_follows_drain(volume_named("a")) != standby_follows_drain(volume_named("b")));
+    call("ActivateWorker", "{'name':'w2'}");
+    lead();
+    ck_assert(standby_follows_drain(volume_named("a")) && standby_follows_drain(volume_named("b")));
+}
+
 TEST(the_old_worker_gets_no_states_until_it_has_deleted_its_copy)
 {
     drain(W1);

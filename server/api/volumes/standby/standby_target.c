@@ -34,7 +34,7 @@ struct search {
     uint64_t present_bytes, size_bytes;
     uint64_t needed_bytes; /* The free space that a new target must have. */
     char *obstacle;        /* Why a volume could not be moved to any worker, or NULL. */
-    bool is_uniform;       /* All volumes have this Standby's group. */
+    bool is_uniform;       /* All volumes are placed like this Standby. */
     struct job_ties ties;
     struct seq_set superseded; /* Workers with data that a failover would have to delete. */
     struct choice best;
@@ -52,6 +52,13 @@ static void search_fini_scoped(struct search *search)
 
 /* ---- the group */
 
+/* The volumes of a group switch one by one, so a placement may have reached only some of them. */
+static bool are_placed_alike(const Volume__Standby *a, const Volume__Standby *b)
+{
+    return a->group == b->group && a->target_seq == b->target_seq &&
+           strcmp(a->obstacle, b->obstacle) == 0;
+}
+
 static void note_standby(struct search *search, Volume__Volume *volume, uint64_t size_bytes)
 {
     const Volume__Standby *standby = volume->standby;
@@ -61,7 +68,7 @@ static void note_standby(struct search *search, Volume__Volume *volume, uint64_t
         search->is_uniform = false;
         return;
     }
-    if (search->present && search->present->group != standby->group)
+    if (search->present && !are_placed_alike(search->present, standby))
         search->is_uniform = false;
     if (search->present && weight <= search->present_bytes)
         return;
