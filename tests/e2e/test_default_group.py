@@ -121,6 +121,26 @@ def test_an_internal_network_load_balancer_without_groups_refuses_strangers(clus
     assert not connects(cluster.office)
 
 
+def test_a_listener_s_groups_leave_another_program_s_port_alone_and_apply_once_it_is_free(cluster):
+    a, office = cluster.a, cluster.office
+    (cluster.site.path / "www").mkdir()
+    (cluster.site.path / "www/index.html").write_text("ok")
+    other = a.daemon("sshd", "busybox", "httpd", "-f", "-p", "22", "-h", cluster.site.path / "www")
+    cluster.wait_reached(office, a, 22)
+    cluster.listen("ssh", 22, Scheme="internal")
+    wait_until("the node has tried it", lambda: "another program is listening" in cluster.site.run_cais("doctor", check=False))
+    cluster.wait_reached(office, a, 22)
+    other.kill()
+    cluster.wait_reached(cluster.b, a, 22)
+    assert not cluster.reaches(office, a, 22)
+
+
+def test_no_listener_or_task_gets_a_port_of_the_managers(cluster):
+    for request in (lambda: cluster.listen("api", 4510), lambda: cluster.register(4512)):
+        with pytest.raises(botocore.exceptions.ClientError, match="Cais reserves"):
+            request()
+
+
 @pytest.mark.parametrize("address", ["127.0.0.1", "0.0.0.0", "169.254.0.1"])
 def test_a_node_s_own_local_addresses_are_no_targets(cluster, address):
     group = cluster.elb.create_target_group(Name="unused", Protocol="HTTP", Port=80, TargetType="ip")["TargetGroups"][0]["TargetGroupArn"]

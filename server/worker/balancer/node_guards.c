@@ -43,16 +43,12 @@ static const Balancer__Listener *owner_of(const Balancer__Configuration *all,
     return NULL;
 }
 
-static bool is_listed(const Network__Node *sockets, const Network__Listener *socket)
+static Network__Listener *find_listed(const Network__Node *sockets, const Network__Listener *socket)
 {
-    for (size_t i = 0; i < sockets->n_listeners; i++) {
-        const Network__Listener *each = sockets->listeners[i];
-
-        if (each->port == socket->port && each->udp == socket->udp &&
-            !strcmp(each->address, socket->address))
-            return true;
-    }
-    return false;
+    for (size_t i = 0; i < sockets->n_listeners; i++)
+        if (listener_is_at(sockets->listeners[i], socket))
+            return sockets->listeners[i];
+    return NULL;
 }
 
 static void save_sockets(const struct node_guards *guards)
@@ -61,6 +57,34 @@ static void save_sockets(const struct node_guards *guards)
 
     if (r < 0)
         log_error("balancer.unwritten dir=\"%s\" error=\"%s\"", guards->worker_dir, strerror(-r));
+}
+
+static bool is_guarded_now(const struct node_guards *guards, const Network__Listener *socket)
+{
+    scope(text_free) char *problem = NULL;
+    scope(buffer_fini) struct buffer rules = {0};
+
+    (void)filter_update(guards->worker_dir, NULL, false, &problem);
+    filter_read_listener_rules(guards->worker_dir, true, &rules);
+    return listener_rules_guard(buffer_text(&rules), socket);
+}
+
+bool node_set_foreign(struct node *node, const char *address, uint32_t port, bool is_foreign)
+{
+    Network__Listener wanted = NETWORK__LISTENER__INIT, *socket;
+
+    wanted.address = (char *)address;
+    wanted.port = port;
+    socket = find_listed(node->guards.sockets, &wanted);
+    if (!socket || socket->is_foreign == is_foreign)
+        return is_foreign;
+    socket->is_foreign = is_foreign;
+    save_sockets(&node->guards);
+    if (!is_foreign && !is_guarded_now(&node->guards, socket)) {
+        socket->is_foreign = true;
+        save_sockets(&node->guards);
+    }
+    return socket->is_foreign;
 }
 
 /* ---- withholding */
@@ -101,7 +125,7 @@ static bool may_open_guarded(struct screening *screening, const Balancer__Listen
     socket.udp = screening->is_udp;
     owner = owner_of(screening->node->configuration, &socket);
     is_served = owner && owner->seq == listener->seq;
-    was_listed = is_listed(sockets, &socket);
+    was_listed = find_listed(sockets, &socket) != NULL;
     if (!(is_served && was_listed) && !is_in_force(screening, &socket)) {
         screening->unguarded_count++;
         if (!is_served && !screening->problem) {

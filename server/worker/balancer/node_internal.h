@@ -214,6 +214,10 @@ void node_guards_fini(struct node_guards *guards);
  * how many addresses they are not. With `waits`, block while the filter is being changed. */
 size_t node_withhold(struct node *node, Balancer__Configuration *next, bool waits);
 
+/* Record whether another program has a listener's TCP socket, whose traffic its groups must then
+ * not filter. Return whether the socket must stay closed: also until they apply again. */
+bool node_set_foreign(struct node *node, const char *address, uint32_t port, bool is_foreign);
+
 /* Call when only the sockets of the current configuration are open. */
 void node_release_sockets(struct node *node);
 

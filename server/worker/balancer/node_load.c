@@ -28,16 +28,16 @@ enum {
 
 /* ---- listeners */
 
-/* Return whether HAProxy is already listening on this address. */
-static bool is_open(const struct node *node, const char *address, uint32_t port)
+/* Return whether a configuration file of HAProxy listens on this address. */
+static bool binds(struct buffer *file, const char *address, uint32_t port)
 {
     scope(text_free) char *line = mem_format("\n    bind %s:%u", address, port);
-    const char *at = buffer_text((struct buffer *)&node->file);
+    const char *at = buffer_text(file);
     size_t len = strlen(line);
 
     while ((at = strstr(at, line))) {
         if (strchr(" ,\n", at[len]))
-            return proxy_is_running(node->proxy);
+            return true;
         at += len;
     }
     return false;
@@ -65,19 +65,28 @@ static char *certificate_problem(const struct node *node, const Balancer__Listen
     return NULL;
 }
 
-static char *address_problem(const struct node *node, const char *address, uint32_t port)
+/* A socket that one of HAProxy's processes may still have is never taken for another program's. */
+static char *address_problem(struct node *node, const char *address, uint32_t port)
 {
-    int r = !*address || is_open(node, address, port) ? 0 : bind_trial(address, port);
+    const bool is_loaded = binds(&node->file, address, port);
+    const bool may_be_own =
+        is_loaded || (node->loading.in_progress && binds(&node->loading.before, address, port));
+    int r =
+        !*address || (is_loaded && proxy_is_running(node->proxy)) ? 0 : bind_trial(address, port);
 
+    if (node_set_foreign(node, address, port, r == -EADDRINUSE && !may_be_own))
+        r = -EADDRINUSE;
     return r < 0 ? bind_problem(address, port, r) : NULL;
 }
 
-static char *problem_of(const struct node *node, const Balancer__Listener *listener)
+/* The address is tried in any case, so that the filter leaves another program's socket alone. */
+static char *problem_of(struct node *node, const Balancer__Listener *listener)
 {
+    scope(text_free) char *of_address = address_problem(node, listener->address, listener->port);
     const char *refusal = node_refusal(node, listener);
     char *problem = refusal ? mem_string(refusal) : certificate_problem(node, listener);
 
-    return problem ? problem : address_problem(node, listener->address, listener->port);
+    return problem ? problem : steal(of_address);
 }
 
 /* Replace *known with `problem`, which may be NULL. Takes ownership of `problem`. */

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "proto/limits/ecs.h"
+#include "proto/limits/ports.h"
 #include "server/api/ecs/checks.h"
 #include "server/model/task/task_definition.h"
 #include "server/model/task/task_network.h"
@@ -100,8 +101,8 @@ static size_t count_mappings(const Ecs__RegisterTaskDefinitionRequest *spec, uin
     return count;
 }
 
-/* Refuse duplicate host ports, because such a task could never start. In awsvpc and host mode the
- * host port is the container port. */
+/* Refuse duplicate host ports, because such a task could never start, and Cais's own. In awsvpc and
+ * host mode the host port is the container port. */
 void check_host_ports(struct check *check, const void *message)
 {
     const Ecs__RegisterTaskDefinitionRequest *spec = message;
@@ -116,6 +117,8 @@ void check_host_ports(struct check *check, const void *message)
             if (number > 0 && count_mappings(spec, number, udp) > 1)
                 check_client(check, "%s host port '%u' is mapped multiple times in task.",
                              udp ? "UDP" : "TCP", number);
+            else if (port_is_own(number) && spec->network_mode != ECS__NETWORK_MODE__VALUE__awsvpc)
+                check_client(check, "The host port %u is not available. " PORT_OWN_TEXT, number);
         }
     }
 }

@@ -1,4 +1,5 @@
 /* Validates requests about listeners, their certificates and their rules. */
+#include "proto/limits/ports.h"
 #include "server/api/elbv2/api.h"
 #include "server/api/elbv2/listener/actions.h"
 #include "server/api/elbv2/listener/conditions.h"
@@ -65,6 +66,17 @@ static const struct field_rule mutual_rules[] = {
     {0},
 };
 
+static void check_listener_port(struct check *check, const void *message)
+{
+    const ProtobufCMessage *request = message;
+    const int32_t port = request->descriptor == &elbv2__create_listener_request__descriptor
+                             ? ((const Elbv2__CreateListenerRequest *)message)->port
+                             : ((const Elbv2__ModifyListenerRequest *)message)->port;
+
+    if (port_is_own((uint32_t)port))
+        check_invalid(check, "The port %d is not available. " PORT_OWN_TEXT, port);
+}
+
 const struct field_rule listener_rules[] = {
     {"mutual_authentication", .rules = mutual_rules},
     {"protocol", .only = "CreateListener", PRESENT},
@@ -73,6 +85,7 @@ const struct field_rule listener_rules[] = {
     {"protocol", .when = is_network, ONE_OF("TCP", "TLS", "UDP", "TCP_UDP"),
      BUT_NOT("QUIC", "TCP_QUIC")},
     {"port", BETWEEN(1, BALANCING_PORT_MAX)},
+    {.check = check_listener_port},
     {"ssl_policy", .text = check_ssl_policy},
     {"certificates", .rules = certificate_rules},
     {"alpn_policy", .max = 1, .error = "AlpnPolicy must have at most one policy."},

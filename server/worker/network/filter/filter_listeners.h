@@ -4,6 +4,7 @@
  * The node's configuration and the map, which has the listeners' rules, arrive independently. So
  * the node opens a guarded socket only once its rule is in force, and lists it as open until it has
  * closed it again. The filter drops new connections to a listed socket that the map no longer has.
+ * A socket that another program has, such as SSH, is marked in that list and gets no rule.
  */
 #pragma once
 
@@ -18,6 +19,9 @@ bool filter_has_listeners(const char *dir);
 /* Append the listeners' rules that are in force, for listener_rules_guard(). While another process
  * changes the filter there are none, unless `waits` is set: then the call blocks. */
 void filter_read_listener_rules(const char *dir, bool waits, struct buffer *out);
+
+/* Return whether both have the same address, protocol and port. */
+bool listener_is_at(const Network__Listener *listener, const Network__Listener *socket);
 
 /* Return whether `rules` apply security groups to the socket. */
 bool listener_rules_guard(const char *rules, const Network__Listener *socket);

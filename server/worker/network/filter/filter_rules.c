@@ -397,6 +397,12 @@ static void write_listener_match(const Network__Listener *listener, struct buffe
                          (uint16_t)listener->port);
 }
 
+bool listener_is_at(const Network__Listener *listener, const Network__Listener *socket)
+{
+    return listener->port == socket->port && listener->udp == socket->udp &&
+           text_equals(listener->address, socket->address);
+}
+
 bool listener_rules_guard(const char *rules, const Network__Listener *socket)
 {
     scope(buffer_fini) struct buffer rule = {0};
@@ -408,6 +414,14 @@ bool listener_rules_guard(const char *rules, const Network__Listener *socket)
     return rules && !text_starts_with(rules + rule.len, CLOSING "\n");
 }
 
+static bool is_foreign(const struct filter_input *input, const Network__Listener *listener)
+{
+    for (size_t i = 0; i < input->socket_count; i++)
+        if (input->sockets[i]->is_foreign && listener_is_at(listener, input->sockets[i]))
+            return true;
+    return false;
+}
+
 static void write_listeners(struct draft *draft, const Network__Node *node, struct buffer *out)
 {
     const Network__Attachment *attachment = node->attachment;
@@ -415,7 +429,8 @@ static void write_listeners(struct draft *draft, const Network__Node *node, stru
     for (size_t i = 0; i < node->n_listeners; i++) {
         scope(buffer_fini) struct buffer match = {0};
 
-        if (!listener_is_guarded(node->listeners[i]))
+        if (!listener_is_guarded(node->listeners[i]) ||
+            is_foreign(draft->input, node->listeners[i]))
             continue;
         write_listener_match(node->listeners[i], &match);
         if (text_equals(node->listeners[i]->address, "0.0.0.0"))
@@ -432,7 +447,8 @@ static void write_listeners(struct draft *draft, const Network__Node *node, stru
 static void write_closing_sockets(struct draft *draft, struct buffer *rules)
 {
     for (size_t i = 0; i < draft->input->socket_count; i++) {
-        if (listener_rules_guard(buffer_text(rules), draft->input->sockets[i]))
+        if (draft->input->sockets[i]->is_foreign ||
+            listener_rules_guard(buffer_text(rules), draft->input->sockets[i]))
             continue;
         write_listener_match(draft->input->sockets[i], rules);
         buffer_append_text(rules, " goto " CLOSING "\n");

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "proto/codec/message.h"
+#include "proto/limits/ports.h"
 #include "server/base/crc32c.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
@@ -41,7 +42,7 @@ static bool is_reserved(const struct worker_net *net, const State__Binding *bind
 {
     scope(text_free) char *path = reservation_of(net, binding, port);
 
-    return access(path, F_OK) == 0;
+    return port_is_own(port) || access(path, F_OK) == 0;
 }
 
 static int reserve(const struct worker_net *net, const State__Binding *binding, uint32_t port)
