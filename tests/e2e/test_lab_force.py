@@ -39,7 +39,7 @@ def lines_of(*words):
 def network():
     """The lane has a network of its own, so all of it counts."""
     return set(lines_of("nft", "list", "tables") + lines_of("ip", "-brief", "link") + lines_of("ip", "-4", "route", "show", "table", "all")
-               + lines_of("ip", "rule"))
+               + lines_of("ip", "rule")) - {"table ip cais_forwarding"}
 
 
 class Traces:

@@ -93,3 +93,15 @@ def test_the_kernel_would_kill_a_task_before_a_manager_or_an_agent(site):
     daemons = [score(daemon.pid()) for machine in site.machines.values() for daemon in machine.daemons.values()]
     scores = execute(site, site.on_a, "web", "cat /proc/1/oom_score /proc/self/oom_score").split()
     assert min(map(int, scores)) > max(daemons)
+
+
+def test_a_worker_is_no_router_for_strangers(site):
+    b, stranger, hidden = site.machines["b"], site.machine("stranger"), site.machine("hidden")
+    stranger.run("ip", "route", "add", f"{hidden.address}/32", "via", b.address)
+    b.run("sysctl", "-qw", "net.ipv4.conf.all.send_redirects=0", "net.ipv4.conf.eth0.send_redirects=0")
+    (site.path / "index.html").write_text("hidden")
+    hidden.daemon("httpd", "busybox", "httpd", "-f", "-p", "80", "-h", site.path)
+    wait_until("it serves", lambda: site.fetch(b, hidden.address) == "hidden")
+    assert site.fetch(stranger, hidden.address, timeout=0.5) is None
+    b.run("nft", "delete", "table", "ip", "cais_forwarding")
+    assert site.fetch(stranger, hidden.address) == "hidden"

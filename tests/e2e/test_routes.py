@@ -152,7 +152,7 @@ def all_of_cais(machine):
     """What a worker may have left on its machine."""
     return machine.run("sh", "-c", f"""
         for family in -4 -6; do ip $family route show table all; ip $family rule; done | grep -E 'proto {PROTOCOL}|unreachable 10'
-        ip -brief address | grep -E 'cais| 10[.]| fd0c'; nft list tables; pgrep -l wireguard; ls /run/cais; true""").stdout
+        ip -brief address | grep -E 'cais| 10[.]| fd0c'; nft list tables | grep -v cais_forwarding; pgrep -l wireguard; ls /run/cais; true""").stdout
 
 
 def stop(site, *tasks):

@@ -408,7 +408,8 @@ static inline void assert_clean(void)
     run_script("for i in $(seq 100); do"
                "  ls /proc/sys/net/ipv4/conf | grep -q veth || break; sleep 0.1; done;"
                "ls -d /run/cais 2>/dev/null; ls /proc/sys/net/ipv4/conf | grep -E 'cais|veth';"
-               "/usr/sbin/nft list tables; find /run -name namespace; true",
+               "/usr/sbin/nft list tables | grep -v cais_forwarding;"
+               "find /run -name namespace; true",
                &left);
     ck_assert_str_eq(buffer_text(&left), "");
 }

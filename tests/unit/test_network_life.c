@@ -210,7 +210,7 @@ static const char *const setup_stages[] = {
     "ls /run/cais/*/leases/10.*",
     "ls /proc/sys/net/ipv4/conf | grep cais",
     "stat -f /run/cais/*/*/namespaces/side | grep nsfs",
-    "/usr/sbin/nft list tables | grep cais",
+    "/usr/sbin/nft list tables | grep 'cais[0-9]'",
 };
 
 TEST(a_killed_network_setup_is_cleaned_up_at_every_stage, .rows = ROWS(setup_stages))
@@ -261,7 +261,7 @@ TEST(networks_of_tasks_and_workers_that_are_gone_are_swept)
     }
     run_script("/usr/sbin/nft flush ruleset", NULL);
     ck_assert_int_eq(network_sweep(one), 0);
-    run_script("/usr/sbin/nft list tables | grep -q cais", NULL);
+    run_script("/usr/sbin/nft list tables | grep -q 'cais[0-9]'", NULL);
     serve(kept, "0.0.0.0", 80);
     ck_assert_reply(kept, address_of(kept), 80, address_of(kept));
     run_script("rm -r /run/one/tasks/*2", NULL);

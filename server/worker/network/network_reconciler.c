@@ -9,6 +9,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/system/log.h"
+#include "server/worker/network/ip_forwarding.h"
 #include "server/worker/network/network_listeners.h"
 #include "server/worker/network/network_record.h"
 #include "server/worker/network/nft.h"
@@ -53,7 +54,7 @@ static int apply(struct worker_net *net, char **out_problem)
                     "whatever has set it to 0\"");
     r = records_apply(net, out_problem); /* This also restores forwarding for IPv6. */
     if (r == 0)
-        r = sysctl_set("ipv4/conf", "all", "forwarding", 1);
+        r = ip_forwarding_enable(false);
     return r < 0 ? err_up(r) : r;
 }
 

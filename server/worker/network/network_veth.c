@@ -12,6 +12,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/system/clock.h"
+#include "server/worker/network/ip_forwarding.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/public/sysctl.h"
 #include "server/worker/network/routes/interfaces.h"
@@ -116,7 +117,7 @@ static int prepare_bridge(struct netlink *host, const struct worker_net *net, in
     if (r == 0) /* Ports may be published on loopback addresses. */
         r = sysctl_set("ipv4/conf", net->name, "route_localnet", 1);
     if (r == 0)
-        r = sysctl_set("ipv4/conf", "all", "forwarding", 1);
+        r = ip_forwarding_enable(false);
     return err_up(r < 0 ? r : bring_up(host, *out_device, net->subnet + 1));
 }
 

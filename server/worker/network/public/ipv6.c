@@ -12,6 +12,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/model/network/cidr.h"
+#include "server/worker/network/ip_forwarding.h"
 #include "server/worker/network/network_namespace.h"
 #include "server/worker/network/public/sysctl.h"
 #include "storage/files/directory.h"
@@ -128,7 +129,7 @@ static int enable_forwarding(void)
 {
     int r = sysctl_is(conf, "all", "forwarding", 0) ? keep_accepting_router_adverts() : 0;
 
-    return err_up(r < 0 ? r : sysctl_set(conf, "all", "forwarding", 1));
+    return err_up(r < 0 ? r : ip_forwarding_enable(true));
 }
 
 /* To forward a packet, the bridge sends neighbour solicitations from a link-local address. The one
