@@ -74,6 +74,48 @@ def test_remove_keeps_user_resources_with_the_same_name(web):
     assert web.left() == ["load balancer", "task definition"] and web.definitions() == own
 
 
+def refusal(web):
+    done = web.lab.run_cais("lab", "serve", web.name, "--count", 0, "--dir", web.lab.directory, "--", *PROGRAM)
+    assert done.returncode == 1, done.stdout
+    return done.stderr
+
+
+def register_by_hand(web):
+    container = {"name": "main", "image": "mine", "memory": 512, "portMappings": [{"containerPort": 80}]}
+    return web.ecs.register_task_definition(family=web.name, containerDefinitions=[container])["taskDefinition"]["taskDefinitionArn"]
+
+
+def test_a_service_of_the_user_is_not_replaced(lab):
+    web = Served(lab, "by-hand", True)
+    own = register_by_hand(web)
+    web.ecs.create_service(serviceName=web.name, taskDefinition=own, desiredCount=0)
+    assert "the service by-hand exists, and this command did not create it" in refusal(web)
+    assert web.left() == ["task definition"]
+    lab.cais("open", web.name, "--no-wait")
+    assert "did not create it" in refusal(web)
+    assert web.definitions() == [own] == [web.ecs.describe_services(services=[web.name])["services"][0]["taskDefinition"]]
+    web.remove()
+    web.serve()
+
+
+def test_a_target_group_of_the_user_is_not_joined(lab):
+    web = Served(lab, "grouped", True)
+    vpc = lab.client(service="ec2").describe_vpcs()["Vpcs"][0]["VpcId"]
+    web.elb.create_target_group(Name=web.name, Protocol="HTTP", Port=80, VpcId=vpc)
+    assert "the target group grouped exists" in refusal(web) and web.left() == ["target group"]
+
+
+def test_a_release_follows_a_revision_of_the_user(web):
+    web.serve()
+    for deregisters in (False, True):
+        earlier = web.definitions()
+        web.ecs.update_service(service=web.name, taskDefinition=register_by_hand(web))
+        for arn in earlier if deregisters else []:
+            web.ecs.deregister_task_definition(taskDefinition=arn)
+        web.serve()
+        assert web.ecs.describe_services(services=[web.name])["services"][0]["taskDefinition"] == web.definitions()[-1]
+
+
 def test_a_rule_of_the_user_keeps_the_address(web):
     web.serve()
     web.elb.create_rule(ListenerArn=web.listener, Priority=1, Conditions=[{"Field": "path-pattern", "Values": ["/old"]}],

@@ -231,6 +231,81 @@ static json_t *start(struct serving *serving, const struct serve *serve)
     return serving->is_new ? NULL : steal(service);
 }
 
+/* Return whether this command has registered the definition. One that may not be read passes. */
+static bool is_own_definition(struct serving *serving, const json_t *arn, bool may_lack_tag)
+{
+    json_auto_t *response = web_call(
+        &serving->calls, ECS "DescribeTaskDefinition",
+        json_pack("{s:O?, s:[s]}", "taskDefinition", arn, "include", "TAGS"), "AccessDenied");
+
+    return web_has_tag(json_object_get(response, "tags"), serving->serve->name) ||
+           (may_lack_tag && (!response || web_definition_has_settings(
+                                              json_object_get(response, "taskDefinition"))));
+}
+
+static bool has_own_revision(struct serving *serving, const char *status)
+{
+    json_auto_t *arns =
+        web_list(&serving->calls, ECS "ListTaskDefinitions",
+                 json_pack("{s:s, s:s}", "familyPrefix", serving->serve->name, "status", status),
+                 "taskDefinitionArns");
+
+    for (size_t i = 0; i < json_array_size(arns); i++)
+        if (is_own_definition(serving, json_array_get(arns, i), true))
+            return true;
+    return false;
+}
+
+static bool is_own_group(const struct serving *serving, const json_t *group)
+{
+    struct web_calls quiet = {.contact = serving->calls.contact};
+
+    return web_group_has_settings(group) ||
+           web_is_tagged(&quiet, reply_text(group, "TargetGroupArn"), serving->serve->name);
+}
+
+static bool is_behind(const json_t *service, const json_t *group)
+{
+    const json_t *balancers = json_object_get(service, "loadBalancers");
+
+    for (size_t i = 0; i < json_array_size(balancers); i++)
+        if (json_equal(json_object_get(json_array_get(balancers, i), "targetGroupArn"),
+                       json_object_get(group, "TargetGroupArn")))
+            return true;
+    return false;
+}
+
+/* The user may have given the service another definition since. The group alone proves nothing,
+ * because serve_expose() creates one for any service. */
+static bool is_own_service(struct serving *serving, const json_t *service, const json_t *group)
+{
+    const bool has_address = is_behind(service, group);
+
+    return is_own_definition(serving, json_object_get(service, "taskDefinition"), has_address) ||
+           (has_address && is_own_group(serving, group) &&
+            (has_own_revision(serving, "ACTIVE") || has_own_revision(serving, "INACTIVE")));
+}
+
+/* `service` is NULL if it is new. Its tasks would then get the requests of an existing group. */
+static bool check_owner(struct serving *serving, const json_t *service)
+{
+    const struct serve *serve = serving->serve;
+    json_auto_t *group = web_find_group(&serving->calls, serve->name);
+    const char *other = serve->image ? "--name" : "name";
+
+    if (service && !is_own_service(serving, service, group))
+        web_fail(&serving->calls,
+                 "the service %s exists, and this command did not create it: choose another %s, or "
+                 "first delete it with `cais services remove %s`",
+                 serve->name, other, serve->name);
+    else if (!service && group && !is_own_group(serving, group))
+        web_fail(
+            &serving->calls,
+            "the target group %s exists, and this command did not create it: choose another %s",
+            serve->name, other);
+    return !serving->calls.failed;
+}
+
 static json_t *deployment_of(const struct serve *serve)
 {
     return json_pack("{s:s, s:{s:{s:b, s:b}}}", "taskDefinition", serve->name,
@@ -241,10 +316,10 @@ static json_t *deployment_of(const struct serve *serve)
 int serve_run(const struct serve *serve)
 {
     struct serving serving;
+    json_auto_t *service = start(&serving, serve);
 
-    json_decref(start(&serving, serve));
-    return finish(&serving, check_runtime(&serving) && address_plan(&serving) &&
-                                register_definition(&serving) &&
+    return finish(&serving, check_owner(&serving, service) && check_runtime(&serving) &&
+                                address_plan(&serving) && register_definition(&serving) &&
                                 address_create(&serving, "instance") &&
                                 put_service(&serving, WEB_CONTAINER, deployment_of(serve)));
 }
