@@ -1,4 +1,5 @@
 """Docker's names in compose projects: bare, at 127.0.0.11, across projects, and for the machine and DB instances."""
+import json
 import socket
 
 import pytest
@@ -49,6 +50,39 @@ def addresses(project, service, name, server=""):
 
 def fetch(project, service, name):
     return project.shell(service, f"timeout 2 wget -qO- http://{name}/")
+
+
+@pytest.mark.parametrize("last_user", ["service", "standalone task"])
+def test_a_volume_of_the_same_name_stays_with_its_project(lab, projects, last_user):
+    first, second, third = projects("app_x"), projects("app"), projects("other")
+    first.write({"db": box(volumes=["data:/data"])}, volumes={"data": {}})
+    second.write({"web": box(volumes=["x_data:/data"])}, volumes={"x_data": {}})
+    third.write({"web": box(volumes=["data:/data"])}, volumes={"data": {"name": "app_x_data"}})
+    first.up()
+    if last_user != "service":
+        first.run("run", "db", "true")
+    first.run("down")
+    for project in (second, third):
+        warnings = json.loads(project.run("down", "--volumes", "--json"))["importantNotes"]
+        assert "app_x_data" in compose.volumes(lab) and "may have the data of the project app_x" in warnings[0]
+    assert "the volume app_x_data has the data of the project app_x" in second.fails()
+    first.up("--dry-run")
+    first.run("down", "--volumes")
+    assert "app_x_data" not in compose.volumes(lab)
+
+
+def test_a_project_deletes_its_volume_after_another_has_mounted_it(lab, projects):
+    owner, guest = projects("shop"), projects("backup")
+    owner.write({"db": box(volumes=["data:/data"])}, volumes={"data": {}})
+    guest.write({"copy": box(volumes=["data:/data"])}, volumes={"data": {"name": "shop_data"}})
+    for project in (owner, guest):
+        project.up()
+        project.run("down")
+    guest.run("down", "--volumes")
+    assert "shop_data" in compose.volumes(lab)
+    owner.up("--dry-run")
+    owner.run("down", "--volumes")
+    assert "shop_data" not in compose.volumes(lab)
 
 
 def test_names_resolve_as_in_docker(projects):

@@ -96,6 +96,7 @@ static void check_data(struct deploy *deploy)
                          "and not the data in the volume %s. To mount that, remove :ro; if you do "
                          "not need it, remove the volume",
                          volume.key);
+    volumes_check_owners(deploy, volumes);
     check_sizes(deploy, volumes);
     foreach_member (secret, deploy->plan->external_secrets)
         if (!call_unless(deploy, "*NotFoundException", SECRETS "DescribeSecret", "{s:s}",

@@ -178,6 +178,25 @@ json_t *definition_newest(struct deploy *deploy, const struct plan_service *serv
     return is_own(deploy, described) ? described : NULL;
 }
 
+json_t *definitions_newest(struct deploy *deploy, const char *prefix)
+{
+    json_t *all = pool_pack(deploy->project, "[]");
+
+    foreach_item (item, call_list(deploy, ECS "ListTaskDefinitionFamilies", "families", "{s:s*}",
+                                  "familyPrefix", prefix)) {
+        const char *family = json_string_value(item);
+        const char *arn = text_at(list_revisions(deploy, family, "ACTIVE"), "0");
+
+        if (!arn)
+            arn = text_at(list_revisions(deploy, family, "INACTIVE"), "0");
+        if (arn)
+            json_array_append(all, call_unless(deploy, "*@(ClientException|AccessDenied*)",
+                                               ECS "DescribeTaskDefinition", "{s:s, s:[s]}",
+                                               "taskDefinition", arn, "include", "TAGS"));
+    }
+    return all;
+}
+
 const char *definition_label(const json_t *described, const char *key)
 {
     return json_string_value(json_object_get(
@@ -302,6 +321,19 @@ static const char *find_pinned(struct deploy *deploy, const char *family, json_t
     return found;
 }
 
+/* Return the newest revision that mounts a shared volume, or NULL. */
+static const char *find_with_volume(struct deploy *deploy, json_t *arns)
+{
+    foreach_item (item, arns) {
+        const json_t *described = describe(deploy, json_string_value(item));
+
+        if (is_own(deploy, described) && array_find(value_at(described, "taskDefinition.volumes"),
+                                                    "dockerVolumeConfiguration.scope", "shared"))
+            return json_string_value(item);
+    }
+    return NULL;
+}
+
 static void prune_family(struct deploy *deploy, const char *family, bool keeps_pin, json_t *used)
 {
     const json_t *service = json_object_get(deploy->services, family);
@@ -316,6 +348,8 @@ static void prune_family(struct deploy *deploy, const char *family, bool keeps_p
 
     json_array_extend(arns, list_revisions(deploy, family, "INACTIVE"));
     pinned = keeps_pin && kept == 0 ? find_pinned(deploy, family, arns) : NULL;
+    if (keeps_pin && kept == 0 && !pinned)
+        pinned = find_with_volume(deploy, arns);
     foreach_item (item, arns) {
         const char *arn = json_string_value(item);
         const json_t *described = describe(deploy, arn);

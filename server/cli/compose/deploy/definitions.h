@@ -33,6 +33,10 @@ json_t *definition_in_use(struct deploy *deploy, const struct plan_service *serv
 /* The same for the newest of its family, which after `down` is inactive. */
 json_t *definition_newest(struct deploy *deploy, const struct plan_service *service);
 
+/* Describe the newest revision of each family with this prefix (may be NULL), whoever registered
+ * it, if the caller may read it. */
+json_t *definitions_newest(struct deploy *deploy, const char *prefix);
+
 /* Return a docker label of a described definition, or NULL. */
 const char *definition_label(const json_t *described, const char *key);
 
@@ -51,7 +55,8 @@ const char *secret_ensure(struct deploy *deploy, json_t *content);
 void logins_apply(struct deploy *deploy);
 
 /* Remove old revisions, keeping a few for rollbacks, and what only they named. With `keeps_pins`,
- * the last pinned one that a removed service had stays, inactive. */
+ * the last pinned one that a removed service had stays, inactive; or else its last with a shared
+ * volume, which shows whose that is. */
 void definitions_prune(struct deploy *deploy, bool keeps_pins);
 
 /* images.c: check that images can be built and delivered, and do that. */

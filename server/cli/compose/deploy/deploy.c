@@ -116,10 +116,14 @@ void deploy_up(struct deploy *deploy)
 void deploy_down(struct deploy *deploy, json_t *volumes)
 {
     unsigned attempts = 0;
+    bool has_owners = false;
 
     do {
         const json_t *databases;
 
+        if (!has_owners)
+            volumes_spare_others(deploy, volumes);
+        has_owners |= !project_failed(deploy->project);
         jobs_stop(deploy);
         remove_obsolete(deploy, true);
         databases = databases_remove(deploy, volumes != NULL);

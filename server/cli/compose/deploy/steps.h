@@ -110,6 +110,16 @@ void kept_volumes_renew(struct deploy *deploy);
 /* Add all of the project's anonymous volumes to a set. */
 void kept_volumes_list(struct deploy *deploy, json_t *names);
 
+/* ---- volume_owners.c */
+
+/* Refuse to mount somebody else's volume under a name that the files do not spell out. `volumes` is
+ * from volumes_list(). */
+void volumes_check_owners(struct deploy *deploy, json_t *volumes);
+
+/* Remove the volumes that may be somebody else's from a set, with a warning. Call it while the
+ * project still has its task definitions. */
+void volumes_spare_others(struct deploy *deploy, json_t *names);
+
 /* ---- volumes.c */
 
 json_t *volumes_list(struct deploy *deploy);

@@ -142,6 +142,8 @@ struct plan_service *plan_find_ecs(const struct compose_plan *plan, const char *
 bool plan_is_sidecar_of(const struct plan_service *service, const struct plan_service *owner);
 size_t plan_count_sidecars(const struct compose_plan *plan, const struct plan_service *owner);
 
+/* Replace what ECS does not allow in a name with _. */
+const char *plan_safe_name(struct project *project, const char *name);
 const char *plan_ecs_name(struct project *project, const char *service);
 /* Return the identifier that the service has as a DB instance. */
 const char *plan_database_name(struct project *project, const char *service);

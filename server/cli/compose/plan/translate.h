@@ -58,9 +58,6 @@ void plan_validate(struct compose_plan *plan, const struct plan_service *service
 /* Set a docker label of the service's container. */
 void plan_label(struct plan_service *service, const char *key, const char *value);
 
-/* Replace what ECS does not allow in a name with _. */
-const char *plan_safe_name(struct project *project, const char *name);
-
 #define append_packed(object, key, ...)                                                            \
     json_array_append_new(ensure_array(object, key), json_pack(__VA_ARGS__))
 
