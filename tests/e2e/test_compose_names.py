@@ -4,6 +4,7 @@ import socket
 
 import pytest
 
+import advice
 import compose
 import container_images
 import databases
@@ -67,7 +68,12 @@ def test_a_volume_of_the_same_name_stays_with_its_project(lab, projects, last_us
         assert "app_x_data" in compose.volumes(lab) and "may have the data of the project app_x" in warnings[0]
     assert "the volume app_x_data has the data of the project app_x" in second.fails()
     first.up("--dry-run")
-    first.run("down", "--volumes")
+    if last_user == "service":
+        first.run("down", "--volumes")
+    else:
+        terminal = advice.Terminal(lab.directory)
+        terminal.show(second.start("down", "--volumes", "--dir", lab.directory).communicate(timeout=harness.HANG_S)[1])
+        terminal.follow("of %s; `cais volumes remove %s`")
     assert "app_x_data" not in compose.volumes(lab)
 
 

@@ -3,6 +3,7 @@ import json
 
 import pytest
 
+import advice
 import harness
 from balanced import PROGRAM
 from harness import wait_until
@@ -92,9 +93,10 @@ def test_a_service_of_the_user_is_not_replaced(lab):
     assert "the service by-hand exists, and this command did not create it" in refusal(web)
     assert web.left() == ["task definition"]
     lab.cais("open", web.name, "--no-wait")
-    assert "did not create it" in refusal(web)
+    terminal = advice.Terminal(lab.directory)
+    terminal.show(refusal(web))
     assert web.definitions() == [own] == [web.ecs.describe_services(services=[web.name])["services"][0]["taskDefinition"]]
-    web.remove()
+    terminal.follow("it with `cais services remove %s`")
     web.serve()
 
 
