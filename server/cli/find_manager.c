@@ -23,9 +23,10 @@ struct flag find_manager_flag(const char **dir)
                          FLAG_AT(dir), .letter = 'd'};
 }
 
-char *find_setting(const char *name, bool *out_is_in_file)
+char *find_setting(const char *name, char **out_source)
 {
-    const struct flag known[] = {{.name = name, .value = "VALUE"}, {0}};
+    const struct flag known[] = {
+        {.name = name, .value = strcmp(name, "authority") == 0 ? "FILE" : "VALUE"}, {0}};
     /* A file that this user cannot read is not about this user's managers. */
     const char *file = access(SETTINGS_FILE, R_OK) == 0 ? SETTINGS_FILE : "/dev/null";
     scope(text_free) char *variable = settings_variable(name);
@@ -39,8 +40,8 @@ char *find_setting(const char *name, bool *out_is_in_file)
 
         found = *value ? mem_string(value) : NULL;
     }
-    if (out_is_in_file)
-        *out_is_in_file = count > (getenv(variable) ? 2 : 1);
+    if (out_source && count > (getenv(variable) ? 2 : 1))
+        *out_source = mem_string(settings_source(settings, count, count - 1));
     settings_free(settings);
     return found;
 }

@@ -12,9 +12,10 @@
 struct flag find_manager_flag(const char **dir);
 
 /* Return a setting from its variable or else the settings file, or NULL if it is unset or empty.
- * The caller frees the result. Exits the process on an error in the settings. `out_is_in_file` may
- * be NULL. */
-char *find_setting(const char *name, bool *out_is_in_file);
+ * The caller frees the result. Exits the process on an error in the settings. If the file has
+ * the setting, `out_source` (may be NULL) gets the line or variable that won, for the caller to
+ * free. */
+char *find_setting(const char *name, char **out_source);
 
 /* Return a copy of `dir`, or the `dir` setting if that is NULL, or NULL if neither is set. The
  * caller frees the result. */

@@ -212,6 +212,8 @@ static int check_line(const struct arguments *arguments, const struct flag *flag
                       flag->name);
     if (is_path && strstr(value, " ;"))
         return refuse(source, "%s: start a comment after a value with #", flag->name);
+    if (is_path && strstr(value, "# "))
+        return refuse(source, "%s: put a space before the # of a comment", flag->name);
     return 0;
 }
 
@@ -305,8 +307,7 @@ const char *settings_config_at(int argc, char **argv, int *at)
     return *at + 1 < argc ? argv[++*at] : NULL;
 }
 
-/* Return the file named by --config or CAIS_CONFIG, or NULL if neither is set. */
-static const char *chosen_file(int argc, char **argv)
+const char *settings_chosen_file(int argc, char **argv)
 {
     const char *set = getenv(SETTINGS_VARIABLE), *chosen = set && *set ? set : NULL;
 
@@ -321,7 +322,7 @@ static const char *chosen_file(int argc, char **argv)
 
 bool settings_are_of_setup(int argc, char **argv)
 {
-    const char *file = chosen_file(argc, argv);
+    const char *file = settings_chosen_file(argc, argv);
 
     return file && text_starts_with(file, SETTINGS_DIR "/") && role_of(file) &&
            (systemd_runs_this_process() || getenv(SETTINGS_BY_SETUP));
@@ -391,6 +392,11 @@ void settings_free(char **argv)
     free(argv);
 }
 
+const char *settings_source(char *const *argv, int argc, int index)
+{
+    return argv[argc + index];
+}
+
 /* Append the sources after the arguments. Source n belongs to argument n + 1. */
 static char **join(struct arguments *arguments)
 {
@@ -407,7 +413,7 @@ static char **join(struct arguments *arguments)
 int settings_arguments(const struct flag *flags, const char *file, int argc, char **argv,
                        int *out_argc, char ***out_argv)
 {
-    const char *chosen = chosen_file(argc, argv);
+    const char *chosen = settings_chosen_file(argc, argv);
     struct arguments arguments = {0};
     int r;
 

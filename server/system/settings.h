@@ -28,9 +28,15 @@ int settings_arguments(const struct flag *flags, const char *file, int argc, cha
                        int *out_argc, char ***out_argv);
 void settings_free(char **argv); /* Accepts NULL. */
 
+/* Return "FILE:LINE" or the variable for one of those arguments that is a setting. */
+const char *settings_source(char *const *argv, int argc, int index);
+
 /* If argv[*at] is --config, return its file and advance *at to the flag's last argument. Otherwise
  * return NULL. */
 const char *settings_config_at(int argc, char **argv, int *at);
+
+/* Return the file named by --config or CAIS_CONFIG, or NULL if neither is set. */
+const char *settings_chosen_file(int argc, char **argv);
 
 /* Return whether this node has a file of `cais setup`, and was started by it or by systemd. A
  * container may have a file of that name too, but its /etc does not last. */

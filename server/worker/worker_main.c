@@ -264,8 +264,13 @@ int worker_main(int argc, char **argv)
     scope(text_free) char *dir = NULL;
     int r;
 
-    if (check_is_requested(argc, argv))
+    if (check_is_requested(argc, argv)) {
+        const char *file = settings_chosen_file(argc, argv);
+
+        if (file)
+            worker_options_check_file(argv[0], file);
         return check_main(argc, argv);
+    }
     worker_options_parse(argc, argv, &options);
     options.disk.is_set_up = settings_are_of_setup(argc, argv);
     log_setup(options.name, LOG_INFO);

@@ -480,10 +480,33 @@ static void check_overlay(struct argp_state *state, const struct worker_options 
         settings_error(state, "--overlay always: %s", reason);
 }
 
-static void check(struct argp_state *state, struct worker_options *out)
+static void check_names(struct argp_state *state, const struct worker_options *out)
 {
     uint8_t numeric[16];
 
+    if (out->name && !name_is_valid(out->name))
+        settings_error(state, "--name: \"%s\" is not a valid name (letters, digits, - and _)",
+                       out->name);
+    if (out->zone && !name_is_valid(out->zone))
+        settings_error(state, "--zone: \"%s\" is not a valid zone (letters, digits, - and _)",
+                       out->zone);
+    if (!name_is_valid(out->cluster))
+        settings_error(state, "--cluster: \"%s\" is not a valid name (letters, digits, - and _)",
+                       out->cluster);
+    if (*out->capacity_provider && !name_is_valid(out->capacity_provider))
+        settings_error(state,
+                       "--capacity-provider: \"%s\" is not a valid name (letters, digits, - and _)",
+                       out->capacity_provider);
+    if (out->address && inet_pton(AF_INET, out->address, numeric) != 1 &&
+        inet_pton(AF_INET6, out->address, numeric) != 1)
+        settings_error(state, "--address: \"%s\" is not a numeric address", out->address);
+    if (!is_either(out->runtime, "process", "hollow") && !runs_containers(out->runtime))
+        settings_error(state, "--runtime: \"%s\" is not process, runc, mixed or hollow",
+                       out->runtime);
+}
+
+static void check(struct argp_state *state, struct worker_options *out)
+{
     if (!out->dir)
         settings_error(state, "--dir is missing");
     if (!out->name)
@@ -494,25 +517,7 @@ static void check(struct argp_state *state, struct worker_options *out)
         settings_error(state, "--address is missing");
     if (!out->manager_count)
         settings_error(state, "--managers is missing");
-    if (!name_is_valid(out->name))
-        settings_error(state, "--name: \"%s\" is not a valid name (letters, digits, - and _)",
-                       out->name);
-    if (!name_is_valid(out->zone))
-        settings_error(state, "--zone: \"%s\" is not a valid zone (letters, digits, - and _)",
-                       out->zone);
-    if (!name_is_valid(out->cluster))
-        settings_error(state, "--cluster: \"%s\" is not a valid name (letters, digits, - and _)",
-                       out->cluster);
-    if (*out->capacity_provider && !name_is_valid(out->capacity_provider))
-        settings_error(state,
-                       "--capacity-provider: \"%s\" is not a valid name (letters, digits, - and _)",
-                       out->capacity_provider);
-    if (inet_pton(AF_INET, out->address, numeric) != 1 &&
-        inet_pton(AF_INET6, out->address, numeric) != 1)
-        settings_error(state, "--address: \"%s\" is not a numeric address", out->address);
-    if (!is_either(out->runtime, "process", "hollow") && !runs_containers(out->runtime))
-        settings_error(state, "--runtime: \"%s\" is not process, runc, mixed or hollow",
-                       out->runtime);
+    check_names(state, out);
     if (runs_containers(out->runtime))
         check_containers(state, out);
     else
@@ -821,6 +826,26 @@ void worker_options_parse(int argc, char **argv, struct worker_options *out)
     add_balancer(out);
     add_filter(out);
     add_task_features(out);
+}
+
+static void on_file_end(struct argp_state *state)
+{
+    struct worker_options *out = state->input;
+
+    check_names(state, out);
+    settings_refuse(state, proxy_options_check(&out->proxy));
+    add_host_policy(state, out);
+}
+
+void worker_options_check_file(char *program, const char *file)
+{
+    static const struct syntax syntax = {.flags = worker_flags, .on_end = on_file_end};
+    struct worker_options options = {
+        .cluster = "default", .runtime = "runc", .capacity_provider = ""};
+    char *argv[] = {program, "--config", (char *)file, NULL};
+
+    options.arguments = flags_parse_settings(&syntax, file, 3, argv, &options);
+    worker_options_fini(&options);
 }
 
 void worker_options_fini(struct worker_options *out)

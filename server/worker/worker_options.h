@@ -80,4 +80,6 @@ extern const struct flag worker_flags[];
 
 /* Parse and validate the options. On error, print a message and exit with 2. */
 void worker_options_parse(int argc, char **argv, struct worker_options *out);
+/* The same for the form of the values in a settings file, which need not be complete. */
+void worker_options_check_file(char *program, const char *file);
 void worker_options_fini(struct worker_options *options);

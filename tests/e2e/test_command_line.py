@@ -51,6 +51,22 @@ def test_an_argument_that_would_not_act_is_refused(cais, line, named):
     assert done.returncode == 2 and named in done.stderr, done.stderr
 
 
+@pytest.mark.parametrize("command, line, error", [
+    ("managers list", 'endpoint = "https://127.0.0.1:1", "https://127.0.0.1:2"', "commas only"),
+    ("managers list", "endpoint = https://127.0.0.1:1 ; comment", "comment with #"),
+    ("managers list", "endpoint = [https://127.0.0.1:1]", "expected an endpoint"),
+    ("managers list --endpoint https://127.0.0.1:1", "authority = ~/ca.pem", "not expanded"),
+    ("worker", "secrets = /srv/s# note", "a space before the #"),
+    ("worker --check --dir w", "memory = 4G", "memory"),
+    ("worker --check --dir w", "zone = a ; rack", "not a valid zone"),
+    ("worker --check --dir w", "allow-host-paths = /srv:RO", "/srv:RO"),
+])
+def test_a_bad_setting_is_refused_with_its_line(cais, tmp_path, command, line, error):
+    (tmp_path / "my.conf").write_text(f"# Settings\n{line}\n")
+    done = cais(f"{command} --config my.conf")
+    assert done.returncode == 2 and "my.conf:2: " in done.stderr and error in done.stderr, done.stderr
+
+
 def test_version_with_a_directory_suggests_the_check_flag(cais):
     done = cais("version --dir .")
     assert done.returncode == 0 and "--check" in done.stderr

@@ -10,6 +10,12 @@ def verdicts(tmp_path, *flags):
     return {words[1]: (words[0], words[2]) for words in (line.split(maxsplit=2) for line in done.stdout.splitlines())}, done.returncode
 
 
+def test_a_settings_file_need_not_be_complete(tmp_path):
+    (tmp_path / "worker.conf").write_text("zone = a\nmemory = 4096\nallow-host-paths = /srv:ro\nmanagers = 127.0.0.1:1\nattribute = a=b\n")
+    said, status = verdicts(tmp_path, "--config", tmp_path / "worker.conf")
+    assert said and status == 0
+
+
 @pytest.mark.parametrize("program,why", [("crun", "is not the absolute path"), ("/no/such/runtime", "is not the absolute path")])
 def test_a_runtime_that_is_not_there_is_named(tmp_path, program, why):
     said, status = verdicts(tmp_path, "--oci-runtime", program)

@@ -174,22 +174,39 @@ static bool setting_comes_first(const struct contact_options *options, bool is_i
     return is_in_file && !is_set("CAIS_DIR") && !is_set("CAIS_LAB_DIR");
 }
 
+/* `source` is from find_setting(). `cais status` also accepts directories. */
+static void check_configured(const struct contact *contact, const struct contact_options *options,
+                             const char *source)
+{
+    struct client_url url;
+
+    for (size_t i = 0; i < contact->target_count && source && !options->is_status; i++)
+        if (client_url_parse(contact->targets[i], &url) < 0) {
+            fprintf(stderr,
+                    "%s: endpoint: %s: %s. Write a list with commas only, and start a comment "
+                    "with #\n",
+                    source, contact->targets[i], client_reason(-EINVAL));
+            exit(EXIT_USAGE);
+        }
+}
+
 static void follow_settings(const char *program, struct contact *contact,
                             const struct contact_options *options)
 {
-    bool is_in_file = false;
-    scope(text_free) char *endpoint =
-        options->is_local ? NULL : find_setting("endpoint", &is_in_file);
+    scope(text_free) char *source = NULL;
+    scope(text_free) char *endpoint = options->is_local ? NULL : find_setting("endpoint", &source);
     scope(text_free) char *dir = NULL, *found = NULL;
 
-    if (endpoint && setting_comes_first(options, is_in_file)) {
+    if (endpoint && setting_comes_first(options, source != NULL)) {
         add_endpoints(contact, endpoint);
+        check_configured(contact, options, source);
         return;
     }
     dir = find_manager_setting(NULL);
     found = find_manager(dir, OPERATOR_SOCKET);
     if (!found && endpoint && !is_set("CAIS_DIR")) {
         add_endpoints(contact, endpoint);
+        check_configured(contact, options, source);
         return;
     }
     if (!found)
