@@ -3,6 +3,7 @@
 The slow test takes E2E_FAULTS and CAIS_SEED. Use pytest -s to see its progress.
 """
 import contextlib
+import datetime
 import json
 import os
 import random
@@ -30,6 +31,10 @@ def writers(lab):
     for writer in made:
         with contextlib.suppress(writer.ecs.exceptions.ServiceNotFoundException):
             writer.ecs.delete_service(service=writer.name, force=True)
+
+
+def time_text(seconds):
+    return datetime.datetime.fromtimestamp(seconds + 0.0005, datetime.timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def last_number(path):
@@ -66,6 +71,18 @@ def test_a_service_waits_for_its_dead_machine_until_the_command_that_it_shows(la
     wait_all_back(lab)
     writer.wait_copied()
     assert writer.copies()[worker] == "superseded" and writer.standby() != worker
+
+    def last_on_old_machine(volume):
+        return max((at for kept in json.loads(writer.cais("volumes", "history", volume, "--json")).get("states", [])
+                    if kept["worker"] == worker for at in kept["times"]), default=0)
+
+    last = wait_until("the old machine lists its last writes", lambda: (at := last_on_old_machine("asked-log")) > acknowledged[-2].time - 0.05 and
+                      at == last_on_old_machine("asked-data") and at)
+    assert last < next(line.time for line in writer.lines()[len(acknowledged):] if line.kind == "opened")
+    assert last_number(lab.directory / worker / "volumes/asked-data") >= acknowledged[-1].number  # Opening it is a write.
+    writer.stop()
+    writer.cais("volumes", "restore", "asked-data", "--to", time_text(last))
+    assert writer.copies(1)[worker] == "present"
     assert last_number(lab.directory / worker / "volumes/asked-data") >= acknowledged[-1].number
 
 
@@ -126,6 +143,45 @@ def test_a_deleted_volume_comes_back_and_a_return_to_an_earlier_state_can_be_und
     newest = wait_until("the replaced data is listed", lambda: (now := states())[-1] > kept[-1] and now[-1])
     writer.cais("volumes", "restore", "undone-data", "--to", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(newest)))
     assert (path() / "mistake").exists()
+
+
+def test_a_group_returns_from_one_instant_whose_name_outlasts_the_removal_of_its_copies(lab, writers):
+    def states(volume):
+        return {line.split()[0] for line in writer.cais("volumes", "history", volume).splitlines() if line[0].isdigit()}
+
+    def newest_after(before):
+        def newest():
+            return [max(states(volume), default="") for volume in writer.volumes]
+
+        wait_until("both volumes list a new state", lambda: min(newest()) > before)
+        data, log = newest()
+        assert data == log
+        return data
+
+    def return_to(state):
+        assert writer.cais("volumes", "restore", "paired-data", "--to", state).count(f"is restored to its state of {state}") == 2
+        return [(lab.directory / writer.worker() / "volumes" / volume / "last").exists() for volume in writer.volumes]
+
+    writer = writers("paired")
+    writer.wait_copied()
+    first = writer.worker()
+    writer.stop()
+    (lab.directory / first / "volumes/paired-log/last").touch()
+    written = time.time()
+    wait_until("the removals are clearly later", lambda: time.time() > written + 0.2)
+    for volume in writer.volumes:
+        writer.cais("volumes", "remove", volume, "--yes")
+    last = newest_after(time_text(written - 0.05))
+    listed = states("paired-data")
+    assert return_to(last) == [False, True]
+
+    (lab.directory / writer.worker() / "volumes/paired-data/last").touch()
+    written = time.time()
+    wait_until("the return is clearly later", lambda: time.time() > written + 0.2)
+    assert return_to(last) == [False, True]
+    undo = newest_after(time_text(written - 0.05))
+    assert return_to(undo) == [True, True]
+    assert listed <= states("paired-data")
 
 
 @pytest.mark.slow

@@ -1,6 +1,7 @@
 #include "tests/sim/sim_standby.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "server/api/render.h"
 #include "tests/sim/sim_volumes.h"
@@ -65,19 +66,32 @@ static void run_round(const struct world *world, struct sim_worker *source,
     ADD(report, rounds, round);
 }
 
+static int compare_histories(const void *a, const void *b)
+{
+    return strcmp((*(Volume__History *const *)a)->volume, (*(Volume__History *const *)b)->volume);
+}
+
 /* Earlier states are not modelled, so each volume reports one that never changes. */
-static void add_store(Volume__Inventory *inventory)
+static void add_store(struct sim_volumes *volumes, Volume__Inventory *inventory)
 {
     inventory->store = (void *)message_new(&volume__store__descriptor);
     inventory->store->free_bytes = UINT64_C(1) << 40;
     inventory->store->port = PORT;
-    for (size_t i = 0; i < inventory->n_directories; i++) {
-        Volume__History *history = (void *)message_new(&volume__history__descriptor);
+    for (size_t i = 0; i < volumes->directories.count; i++) {
+        const struct sim_directory *directory =
+            idmap_at(&volumes->directories, i, &(struct fact_id){0});
+        Volume__History *history;
 
-        history->volume = mem_string(inventory->directories[i]->name);
+        if (!sim_volumes_has(volumes, directory) && directory->state_version == 0)
+            continue;
+        history = (void *)message_new(&volume__history__descriptor);
+        history->volume = mem_string(directory->name);
         ADD(history, states_ms, 1);
         ADD(inventory, histories, history);
     }
+    if (inventory->n_histories > 1)
+        qsort(inventory->histories, inventory->n_histories, sizeof *inventory->histories,
+              compare_histories);
 }
 
 void sim_standby_execute(const struct world *world, struct sim_worker *worker,
@@ -101,7 +115,7 @@ void sim_standby_execute(const struct world *world, struct sim_worker *worker,
             sim_volumes_entry(volumes, order->volumes[j])->standby_source =
                 worker_at(world, order->peer_address);
     }
-    add_store(report->inventory);
+    add_store(volumes, report->inventory);
 }
 
 /* After a failover the versions continue far above those that the lost worker may still have. */

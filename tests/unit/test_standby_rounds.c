@@ -397,13 +397,33 @@ static size_t tidy_and_count_histories(const struct worker *worker)
 TEST(states_without_an_order_are_deleted_after_a_week)
 {
     uint64_t ms = copy();
+    scope(text_free) char *kept = mem_format("kept-%llu", (unsigned long long)ms);
 
     b->plan.n_orders = 0;
     ck_assert_uint_eq(tidy_and_count_histories(b), 2);
+    states_set_mark(b->dir, "data", kept, ms - RETENTION_WEEK_MS);
     states_set_mark(b->dir, "data", MARK_UNORDERED, ms - RETENTION_WEEK_MS);
     ck_assert_uint_eq(tidy_and_count_histories(b), 1);
     shell("test \"$(ls b/store/states b/store/marks | grep -c '^data$')\" = 0");
     ck_assert_uint_eq(states_newest(b->dir, "log"), ms);
+}
+
+TEST(a_target_reports_its_copy_and_keeps_it_when_the_name_is_used_again)
+{
+    uint64_t ms = copy();
+
+    ck_assert_uint_eq(tidy_and_count_histories(b), 2);
+    b->plan.n_orders = 0;
+    tidy_and_count_histories(b);
+    b->plan.n_orders = 1;
+    for (int i = 0; i < 3; i++) {
+        tidy_and_count_histories(b);
+        shell("echo 2 >>a/volumes/log/lines");
+        copy();
+    }
+    scope(text_free) char *path = state_path(b->dir, "log", ms);
+
+    ck_assert_int_eq(access(path, F_OK), 0);
 }
 
 TEST(a_full_disk_costs_optional_states_but_not_the_standby_copy)

@@ -420,6 +420,17 @@ TEST(the_worker_with_all_that_is_left_cannot_be_removed_in_passing)
     problem_free(problem);
 }
 
+TEST(a_standby_copy_that_its_worker_has_lost_is_no_longer_offered)
+{
+    has_store(W2, "", GIB, "data");
+    lose_worker(W1);
+    ck_assert_contains(described(), "standbyCopy");
+    has_store(W2, "", GIB, "");
+    ck_assert_lacks(described(), "standbyCopy");
+    call("RestoreVolume", "{'name':'data'}");
+    ck_assert_refused_with("cannot restore");
+}
+
 TEST(a_connected_worker_is_not_replaced_by_its_standby_copy)
 {
     call("RestoreVolume", "{'name':'data'}");
@@ -448,6 +459,48 @@ TEST(a_return_can_leave_the_others_alone_and_needs_a_state_that_old)
     call("RestoreVolume", "{'name':'a','time':3600,'alone':true}");
     ck_assert_done();
     ck_assert_ptr_null(volume_named("b")->job);
+}
+
+TEST(a_return_is_refused_if_a_volume_of_the_group_lacks_that_instant)
+{
+    add_pair();
+    has_store(W1, "a b data", GIB, "a data");
+    call("RestoreVolume", "{'name':'a','time':9000}");
+    ck_assert_refused_with("no state of the same instant");
+}
+
+TEST(a_return_on_another_worker_is_undone_for_the_whole_group_in_one_command)
+{
+    add_pair();
+    end_task(W1, 2);
+    for (unsigned worker = W2; worker >= W1; worker--) {
+        has_store(W1, "a b data", GIB, worker == W1 ? "a b" : "");
+        has_store(W2, worker == W1 ? "a b" : "", GIB, worker == W2 ? "a b" : "");
+        call("RestoreVolume", "{'name':'a','time':9000}");
+        ck_assert_done();
+        ck_assert_uint_eq(volume_named("b")->job->target_seq, worker);
+        complete_step_of("a");
+        complete_step_of("b");
+    }
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'b'}"),
+                       "on w2 is no longer used, but may have writes that are nowhere else");
+}
+
+TEST(no_round_runs_while_a_volume_returns)
+{
+    has_store(W1, "data", GIB, "data");
+    call("RestoreVolume", "{'name':'data','time':9000}");
+    ck_assert_done();
+    ck_assert_uint_eq(orders_of(W1)->n_standbys, 0);
+}
+
+TEST(deleted_volumes_of_one_instant_come_back_together)
+{
+    has_store(W3, "", GIB, "data gone too");
+    call("RestoreVolume", "{'name':'gone','time':99999}");
+    ck_assert_done();
+    ck_assert_uint_eq(volume_named("too")->job->state_ms, 3 * HOUR_MS);
+    ck_assert_ptr_null(data()->job);
 }
 
 TEST(a_deleted_volume_is_listed_and_comes_back)

@@ -110,8 +110,11 @@ static void advise_on_copy(struct advice *advice, const Operator__VolumeCopy *co
                 "Otherwise %s.",
                 place_of(copy), recovery);
     else if (text_equals(copy->state, "superseded"))
-        HINT(advice, "The old copy on %s is no longer used. Delete it with %s.", place_of(copy),
-             removal);
+        HINT(advice,
+             "The old copy on %s is no longer used, but may have writes that are nowhere else. You "
+             "can read them in volumes/%s/ in that worker's directory. Once you do not need them, "
+             "delete it with %s.",
+             place_of(copy), advice->volume->name, removal);
     else if (text_equals(copy->worker_state, "no-pool"))
         TROUBLE(advice,
                 "No connected worker has the file system pool, where its directory is %s. Give the "

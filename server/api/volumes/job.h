@@ -34,3 +34,9 @@ uint64_t job_actor(const Volume__Job *job);
 
 /* Describe a job for operators. The caller frees *out. */
 int volume_job_render(struct txn *txn, const Volume__Job *job, Operator__VolumeJob **out);
+
+/* Return whether the job returns its volume to an earlier time. */
+static inline bool job_is_return(const Volume__Job *job)
+{
+    return job->from_state && job->replaces;
+}

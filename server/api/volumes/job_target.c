@@ -5,6 +5,7 @@
 
 #include "server/api/ecs/tables.h"
 #include "server/api/operator/tables.h"
+#include "server/api/volumes/job.h"
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/job_ties.h"
 #include "server/api/volumes/pool.h"
@@ -52,13 +53,18 @@ static int candidate_read(struct txn *txn, uint64_t seq, struct candidate *out)
 
 /* ---- who can take it */
 
-/* A superseded copy may have the newest writes, so only the operator deletes it. */
+/* A superseded copy may have the newest writes, so only the operator deletes it. A return to a
+ * time keeps the data that it replaces. */
 static char *copy_obstacle(const struct search *search, const struct site *site)
 {
-    if (site->copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED)
-        return mem_format("worker \"%s\" has a superseded copy: delete it first with `cais volumes "
-                          "remove %s --worker %s`",
-                          site_name(site), search->sites->volume->name, site_name(site));
+    const char *name = search->sites->volume->name;
+
+    if (site->copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED && !job_is_return(search->job))
+        return mem_format(
+            "worker \"%s\" has a superseded copy, which may have writes that are "
+            "nowhere else: save what you need from volumes/%s/ in that worker's "
+            "directory, and delete it first with `cais volumes remove %s --worker %s`",
+            site_name(site), name, name, site_name(site));
     if (site->copy->state == VOLUME__COPY_STATE__COPY_REMOVING)
         return mem_format("worker \"%s\" is still deleting an old copy: try again when `cais "
                           "volumes show` no longer lists it",

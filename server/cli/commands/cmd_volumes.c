@@ -305,9 +305,10 @@ static int restore_volume_main(int argc, char **argv)
         return EXIT_USAGE;
     }
     request = volume_request(&command.volume, command.operate.names[1]);
-    if (time) /* `history` shows whole seconds. */
-        json_object_set_new(request, "time",
-                            json_real((double)(time_ms - time_ms % 1000 + 999) / 1000));
+    if (time && !strchr(time, '.')) /* A whole second includes the states within it. */
+        time_ms += 999 - time_ms % 1000;
+    if (time)
+        json_object_set_new(request, "time", json_real((double)time_ms / 1000));
     set_flag(request, "alone", is_alone);
     request_set_text(request, "snapshot", snapshot);
     set_flag(request, "replace", replaces);

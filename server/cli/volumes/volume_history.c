@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -41,16 +40,10 @@ static struct state *collect(const json_t *response, size_t *out_count)
     return states;
 }
 
-/* The time is in the form that --to accepts. */
 static void add_state(struct table *table, double at, const char *workers)
 {
-    scope(text_free) char *age = age_text(at);
-    const time_t seconds = (time_t)at;
-    char text[32] = "";
-    struct tm tm;
+    scope(text_free) char *text = state_text(at), *age = age_text(at);
 
-    if (gmtime_r(&seconds, &tm))
-        (void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &tm);
     table_add(table, text);
     table_add(table, age);
     table_add(table, workers);
@@ -73,7 +66,9 @@ static void print_states(const struct volume_ref *volume, const json_t *response
     }
     free(states);
     if (count == 0) {
-        printf("No worker keeps an earlier state of %s.\n", volume->name);
+        printf("No worker keeps an earlier state of %s. A new volume gets its first at the next "
+               "full hour.\n",
+               volume->name);
         return;
     }
     table_print(table, stdout);

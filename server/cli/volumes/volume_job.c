@@ -47,9 +47,10 @@ static bool has_ended(void *context, const json_t *described)
 static void print_state(const char *name, const json_t *job)
 {
     const double at = json_number_value(json_object_get(job, "stateAt"));
-    scope(text_free) char *age = age_text(at);
+    scope(text_free) char *state = state_text(at), *age = age_text(at);
 
-    printf("%s is restored to its state of %s. What was written since is not in it.\n", name, age);
+    printf("%s is restored to its state of %s, %s. What was written since is not in it.\n", name,
+           state, age);
 }
 
 static void print_success(const struct follower *follower, const json_t *job)
@@ -93,8 +94,9 @@ static void print_old_copies(const struct volume_ref *volume, const json_t *desc
     json_array_foreach(json_object_get(described, "copies"), i, copy)
     {
         if (text_equals(reply_text(copy, "state"), "superseded") && reply_text(copy, "worker"))
-            printf("%s keeps its old copy, unused, until: %s --worker %s\n", copy_worker(copy),
-                   removal, copy_worker(copy));
+            printf("%s keeps its old copy, which may have writes that are nowhere else, in "
+                   "volumes/%s/ in its directory. It is unused, and stays until: %s --worker %s\n",
+                   copy_worker(copy), volume->name, removal, copy_worker(copy));
     }
 }
 

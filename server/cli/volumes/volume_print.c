@@ -6,6 +6,7 @@
 #include "server/api/volumes/advice.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
+#include "server/base/timestamp.h"
 #include "server/cli/advice.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
@@ -30,6 +31,14 @@ char *age_text(double at)
     scope(text_free) char *age = volume_age_text((int64_t)at * 1000, (int64_t)time(NULL) * 1000);
 
     return at == 0 ? mem_string("never") : mem_format("%s ago", age);
+}
+
+char *state_text(double at)
+{
+    scope(buffer_fini) struct buffer text = {0};
+
+    timestamp_print(at > 0 ? (int64_t)(at * 1000 + 0.5) : 0, &text);
+    return mem_string(buffer_text(&text));
 }
 
 const char *copy_worker(const json_t *copy)

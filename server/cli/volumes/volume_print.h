@@ -15,6 +15,9 @@ void volume_print(const json_t *volume);
 /* Return a string such as "5m ago" for a time in seconds, or "never" for 0. The caller frees it. */
 char *age_text(double at);
 
+/* Return a state's time, which is in seconds, as --to accepts it. The caller frees the result. */
+char *state_text(double at);
+
 /* Return a copy's worker, for a sentence. The result may point into `copy`. */
 const char *copy_worker(const json_t *copy);
 

@@ -1,11 +1,14 @@
 #include "server/api/volumes/standby/apply_standby.h"
 
 #include <errno.h>
+#include <string.h>
 
+#include "proto/limits/volumes.h"
 #include "server/api/kit/tables_write.h"
 #include "server/api/render.h"
 #include "server/api/state/apply_internal.h"
 #include "server/api/volumes/job.h"
+#include "server/api/volumes/job_ties.h"
 #include "server/api/volumes/standby/history.h"
 #include "server/api/volumes/tables_write.h"
 
@@ -97,6 +100,45 @@ int apply_place_standby(struct apply *a, const void *message)
 
 /* ---- workers' reports */
 
+static int add_seq(void *context, struct txn *txn, uint64_t seq)
+{
+    (void)txn;
+    seq_set_add(context, seq);
+    return WALK_CONTINUE;
+}
+
+static bool has_history(const Volume__Inventory *inventory, const char *name)
+{
+    for (size_t i = 0; i < inventory->n_histories; i++)
+        if (strcmp(inventory->histories[i]->volume, name) == 0)
+            return true;
+    return inventory->n_histories == LIMIT_WORKER_VOLUMES;
+}
+
+/* Give up the standby copies whose states the worker has reported before, and no longer has. If
+ * they come back with their disk, they have no order, and so are listed. */
+static int drop_vanished(struct apply *a, uint64_t worker_seq, const Volume__Inventory *inventory)
+{
+    scope(seq_set_fini) struct seq_set seqs = {0};
+    int r = table_standbys_of_worker(a->txn, worker_seq, add_seq, &seqs);
+
+    for (size_t i = 0; i < seqs.count && r >= 0; i++) {
+        scope(volume_record_free) Volume__Volume *volume = NULL;
+        Volume__Standby *standby;
+
+        r = table_get(a->txn, &volume_table, key_number(seqs.items[i]), &volume);
+        if (r != 0 || volume->standby->current_ms == 0 || has_history(inventory, volume->name))
+            continue;
+        r = table_has(a->txn, &volume_history_table, history_key(worker_seq, volume->name));
+        if (r != 0)
+            continue;
+        standby = standby_assign(a, volume, volume->standby->source_seq, 0, volume->standby->group);
+        text_set(&standby->problem, "the worker that kept it has lost it");
+        r = volume_put(a, volume);
+    }
+    return r < 0 ? err_up(r) : 0;
+}
+
 int standby_apply_inventory(struct apply *a, uint64_t worker_seq,
                             const Volume__Inventory *inventory)
 {
@@ -105,7 +147,9 @@ int standby_apply_inventory(struct apply *a, uint64_t worker_seq,
 
     if (r < 0 || !has_news)
         return err_up(r);
-    r = table_put_at(a->txn, &volume_store_table, key_number(worker_seq), inventory->store);
+    r = drop_vanished(a, worker_seq, inventory);
+    if (r == 0)
+        r = table_put_at(a->txn, &volume_store_table, key_number(worker_seq), inventory->store);
     if (r == 0)
         r = table_del_prefix(a->txn, &volume_history_table, key_number(worker_seq));
     for (size_t i = 0; i < inventory->n_histories && r == 0; i++)
@@ -163,9 +207,11 @@ void standby_follow_switch(struct apply *a, Volume__Volume *volume)
 {
     const Volume__Job *job = volume->job;
 
-    if (!volume->standby || (volume->standby->source_seq == job->target_seq && !job->to_pool))
+    if (volume->standby && volume->standby->source_seq == job->target_seq && !job->to_pool)
         return;
-    if (job->from_state && job->kind == VOLUME__JOB_KIND__JOB_MOVE)
+    if (job_is_return(job))
+        standby_assign(a, volume, job->target_seq, 0, job_command_index(job));
+    else if (volume->standby && job->from_state && job->kind == VOLUME__JOB_KIND__JOB_MOVE)
         standby_assign(a, volume, job->target_seq, job->source_seq, job_command_index(job))
             ->current_ms = a->now_ms;
     else

@@ -179,7 +179,8 @@ static int add_worker(void *context, struct txn *txn, uint64_t worker_seq)
             SET(response, truncated, true);
             return WALK_STOP;
         }
-        if (!request->name || strcmp(request->name, history->volume) == 0)
+        if (history->n_states_ms > 0 &&
+            (!request->name || strcmp(request->name, history->volume) == 0))
             scan.error = add_history(listing->render, worker, history);
     }
     return err_up(scan.error);

@@ -71,8 +71,9 @@ static int start_order(struct txn *txn, const struct listing *listing,
     return 0;
 }
 
-/* Once a failover has started, neither side has an order, so the target's newest state is final. A
- * target keeps its order while the source's copy is missing, or its states would expire. */
+/* Once a failover has started, neither side has an order, so the target's newest state is final.
+ * Nor may a round find only some volumes of a group returned to an earlier time. A target keeps its
+ * order while the source's copy is missing, or its states would expire. */
 static int is_ordered(struct txn *txn, const struct listing *listing, const Volume__Volume *volume,
                       bool *out)
 {
@@ -84,8 +85,7 @@ static int is_ordered(struct txn *txn, const struct listing *listing, const Volu
     if (!volume->standby ||
         (listing->is_source && volume->standby->source_seq != listing->worker_seq))
         return 0;
-    if (job && job->from_state && job->kind == VOLUME__JOB_KIND__JOB_RESTORE &&
-        job->target_seq != volume->standby->source_seq)
+    if (job && job->from_state && job->kind == VOLUME__JOB_KIND__JOB_RESTORE)
         return 0;
     if (listing->is_source)
         r = read_copy_state(txn, volume, listing->worker_seq, &state);

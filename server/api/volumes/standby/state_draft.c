@@ -42,7 +42,8 @@ static int draft_one(struct txn *txn, const struct terms *terms, struct job_draf
                 ? history_find(txn, draft->volume, terms->worker_seq, terms->time_ms, &found)
                 : 0;
 
-    if (r < 0 || (terms->time_ms ? found.state_ms == 0 : !standby_exists(draft->volume)))
+    if (r < 0 ||
+        (terms->time_ms ? found.state_ms != terms->time_ms : !standby_exists(draft->volume)))
         return err_up(r);
     start(draft, terms->kind);
     draft->job->state_ms = found.state_ms;
@@ -50,18 +51,17 @@ static int draft_one(struct txn *txn, const struct terms *terms, struct job_draf
     return err_up(job_draft_add_target(txn, draft, terms->worker_id, terms->fit));
 }
 
-/* A volume that has just joined the group has no state yet. A failover goes on without it, but a
- * move would leave its tasks' volumes on two workers. */
-static int add_companion(struct txn *txn, const struct terms *terms, uint64_t volume_seq,
+/* Takes ownership of `volume`. One that has just joined the group has no state yet. A failover goes
+ * on without it, but a move would leave its tasks' volumes on two workers, and a return would give
+ * them data of two instants. */
+static int add_companion(struct txn *txn, const struct terms *terms, Volume__Volume *volume,
                          struct job_draft *draft)
 {
-    scope(job_draft_fini) struct job_draft other = {0};
-    int r = table_get(txn, &volume_table, key_number(volume_seq), &other.volume);
+    scope(job_draft_fini) struct job_draft other = {.volume = volume};
+    int r = draft_one(txn, terms, &other);
 
-    if (r == 0)
-        r = draft_one(txn, terms, &other);
-    if (r != 0)
-        return r > 0 ? 0 : err_up(r);
+    if (r < 0)
+        return err_up(r);
     if (other.problem) {
         draft->problem = steal(other.problem);
     } else if (other.job) {
@@ -74,22 +74,92 @@ static int add_companion(struct txn *txn, const struct terms *terms, uint64_t vo
                          mem_format("its tasks also use the volume \"%.128s\", whose standby "
                                     "copy is not complete yet: try again later",
                                     other.volume->name));
+    } else if (terms->time_ms) {
+        job_draft_refuse(
+            draft, mem_format("its tasks also use the volume \"%.128s\", which has no state of the "
+                              "same instant on that worker: choose a time that both histories "
+                              "list, or pass --alone to accept data of two instants",
+                              other.volume->name));
     }
     return 0;
+}
+
+static int add_group(struct txn *txn, const struct terms *terms, struct job_draft *draft)
+{
+    scope(seq_set_fini) struct seq_set group = {0};
+    int r = standby_group_read(txn, draft->volume, &group);
+
+    for (size_t i = 0; i < group.count && r == 0 && !draft->problem; i++) {
+        Volume__Volume *other = NULL;
+
+        if (group.items[i] != draft->volume->seq)
+            r = table_get(txn, &volume_table, key_number(group.items[i]), &other);
+        if (other)
+            r = add_companion(txn, terms, other, draft);
+    }
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* *out stays NULL if the volume has a copy. Its record may remain for its backup plan. */
+static int read_deleted(struct txn *txn, uint64_t cluster_seq, const char *name,
+                        Volume__Volume **out)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+    size_t count = 0;
+    int r = table_volume_by_name(txn, cluster_seq, name, &volume);
+
+    if (r == 0)
+        r = table_count(txn, &volume_copy_table, key_number(volume->seq), &count);
+    if (r < 0 || count > 0 || volume_is_pooled(volume))
+        return r < 0 ? err_up(r) : 0;
+    if (!volume) {
+        volume = (Volume__Volume *)message_new(&volume__volume__descriptor);
+        volume->cluster_seq = cluster_seq;
+        volume->name = mem_string(name);
+    }
+    *out = steal(volume);
+    return 0;
+}
+
+static bool has_state(const Volume__History *history, uint64_t ms)
+{
+    for (size_t i = 0; i < history->n_states_ms; i++)
+        if (history->states_ms[i] == ms)
+            return true;
+    return false;
+}
+
+/* A deleted volume's group is the other deleted ones that have a state of the same instant. */
+static int add_deleted_group(struct txn *txn, const struct terms *terms, struct job_draft *draft)
+{
+    scope(scan_fini) struct scan scan =
+        scan_prefix(txn, &volume_history_table, key_number(terms->worker_seq));
+    const Volume__History *history;
+
+    while (!draft->problem && scan_next(&scan, &history)) {
+        Volume__Volume *other = NULL;
+
+        if (strcmp(history->volume, draft->volume->name) != 0 && has_state(history, terms->time_ms))
+            scan.error = read_deleted(txn, draft->volume->cluster_seq, history->volume, &other);
+        if (other)
+            scan.error = add_companion(txn, terms, other, draft);
+    }
+    return err_up(scan.error);
 }
 
 static int draft_group(struct txn *txn, const struct terms *terms, bool is_alone,
                        struct job_draft *draft)
 {
-    scope(seq_set_fini) struct seq_set group = {0};
+    scope(volume_record_free) Volume__Volume *deleted = NULL;
     int r = draft_one(txn, terms, draft);
 
-    if (r == 0 && !is_alone && draft->volume->standby)
-        r = standby_group_read(txn, draft->volume, &group);
-    for (size_t i = 0; i < group.count && r == 0 && !draft->problem; i++)
-        if (group.items[i] != draft->volume->seq)
-            r = add_companion(txn, terms, group.items[i], draft);
-    return err_up(r);
+    if (r == 0 && terms->time_ms)
+        r = read_deleted(txn, draft->volume->cluster_seq, draft->volume->name, &deleted);
+    if (r < 0 || is_alone)
+        return err_up(r);
+    if (deleted)
+        return err_up(add_deleted_group(txn, terms, draft));
+    return draft->volume->standby ? err_up(add_group(txn, terms, draft)) : 0;
 }
 
 /* *out stays NULL unless the volume has a standby copy on a worker that `name` allows. */

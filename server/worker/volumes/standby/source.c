@@ -12,6 +12,7 @@
 #include "server/worker/volumes/standby/capture.h"
 #include "server/worker/volumes/standby/exchange.h"
 #include "server/worker/volumes/standby/framed.h"
+#include "server/worker/volumes/standby/last_state.h"
 #include "server/worker/volumes/standby/states.h"
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "storage/files/file.h"
@@ -302,6 +303,8 @@ static char *provide_state(struct round *round)
 
     if (problem)
         return problem;
+    if (round->cause == ROUND_STANDING)
+        last_state_follow_group(dir, round->capture.names, round->capture.count);
     round->state_ms = capture_current_ms(&round->capture);
     if (round->state_ms > target_newest_ms(round) || (round->state_ms && target_is_current(round)))
         return NULL;

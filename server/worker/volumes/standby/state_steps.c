@@ -9,6 +9,7 @@
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "server/worker/volumes/jobs/incoming.h"
+#include "server/worker/volumes/standby/last_state.h"
 #include "server/worker/volumes/standby/source.h"
 #include "server/worker/volumes/standby/states.h"
 #include "server/worker/volumes/store/snapshot_store.h"
@@ -101,7 +102,7 @@ static char *keep_replaced(const struct step *step)
     if (!snapshot_store_has_volume(dir, name))
         return mem_string("the volume's present data cannot be kept, since it is not in its "
                           "worker's store: it moves in when its tasks next start");
-    return states_keep_present(dir, name, step->volume_path);
+    return last_state_keep(dir, name, step->volume_path);
 }
 
 /* Create JOB/data, unless JOB/state says of which state it is already. */

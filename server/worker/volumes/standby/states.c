@@ -89,6 +89,7 @@ bool state_read_info(const char *path, struct state_info *out)
     memcpy(out->origin_uuid, info.parent_uuid, STATE_ID_BYTES);
     out->lineage = (uint64_t)root.stx_btime.tv_sec * 1000000000 + root.stx_btime.tv_nsec;
     out->created = info.otransid;
+    out->created_ms = info.otime.sec * 1000 + info.otime.nsec / 1000000;
     out->changed = info.ctransid;
     return true;
 }
@@ -210,22 +211,6 @@ void states_prune(const char *dir, const char *name)
     for (size_t i = 0; i < states.count; i++)
         if (states.items[i].reason == RETAIN_NOT)
             (void)state_delete(dir, name, states.items[i].ms);
-}
-
-/* This takes no lock, which a first copy may hold for hours. The mark comes first, so that nothing
- * prunes the state. */
-char *states_keep_present(const char *dir, const char *name, const char *live_path)
-{
-    char *problem = states_flush(dir);
-    uint64_t ms = states_newest(dir, name), now_ms = clock_wall_ms();
-
-    if (problem)
-        return problem;
-    if (state_is_current(dir, name, ms, live_path))
-        return state_keep(dir, name, ms);
-    ms = MAX(now_ms, ms + 2); /* A round may be taking the one after the newest. */
-    problem = state_keep(dir, name, ms);
-    return problem ? problem : state_take(dir, name, ms, live_path);
 }
 
 /* ---- locks */

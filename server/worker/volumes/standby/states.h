@@ -22,6 +22,7 @@
 #define MARK_SHARED    "shared"    /* The newest state that the peer is known to have. */
 #define MARK_SENT      "sent"      /* A newer one, which it may have. */
 #define MARK_UNORDERED "unordered" /* Since when no order names the volume. */
+#define MARK_LAST      "last"      /* The time that its group has chosen (last_state.h). */
 
 enum { STATE_ID_BYTES = 16 };
 
@@ -36,6 +37,7 @@ struct state_info {
     uint64_t lineage; /* Equal for subvolumes that stem from the same one by snapshots. */
     uint8_t uuid[STATE_ID_BYTES], origin_uuid[STATE_ID_BYTES];
     uint64_t created, changed; /* Transactions of the file system. */
+    uint64_t created_ms;
 };
 
 /* Read about a state or a live volume. Return false if there is none at `path`. */
@@ -78,10 +80,6 @@ uint64_t states_newest(const char *dir, const char *name);
 
 /* Delete the states that are not retained. Call with the volume's lock. */
 void states_prune(const char *dir, const char *name);
-
-/* Keep the volume's data, which is at `live_path`, for a week: in a new state, unless the newest
- * one has it. */
-char *states_keep_present(const char *dir, const char *name, const char *live_path);
 
 /* Read or set a mark. 0 stands for none. */
 uint64_t states_mark(const char *dir, const char *name, const char *mark);

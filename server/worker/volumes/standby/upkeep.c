@@ -13,6 +13,7 @@
 #include "server/system/program.h"
 #include "server/worker/volumes/standby/budget.h"
 #include "server/worker/volumes/standby/framed.h"
+#include "server/worker/volumes/standby/last_state.h"
 #include "server/worker/volumes/standby/reading.h"
 #include "server/worker/volumes/standby/states.h"
 #include "server/worker/volumes/store/snapshot_store.h"
@@ -67,6 +68,20 @@ static void prune(const char *dir, struct history *history)
     states->count = count;
 }
 
+/* A copy whose order has ended may be superseded, and have writes that no round has. An order
+ * also ends when a volume becomes a cache, which must not get states for ever. */
+static void keep_unordered(const char *dir, const char *name, uint64_t unordered_ms)
+{
+    scope(text_free) char *live_path = state_live_path(dir, name);
+    const uint64_t newest_ms = states_newest(dir, name);
+
+    if (newest_ms && !unordered_ms) /* It is listed from now on, so no later state replaces it. */
+        free(state_keep(dir, name, newest_ms));
+    if ((!unordered_ms || clock_wall_ms() < unordered_ms + RETENTION_HOUR_MS) &&
+        last_state_is_due(dir, name))
+        free(last_state_keep(dir, name, live_path));
+}
+
 /* A volume that is locked has a round, which prunes it. */
 static char *tidy(const Volume__StandbyPlan *plan, struct history *history)
 {
@@ -75,8 +90,11 @@ static char *tidy(const Volume__StandbyPlan *plan, struct history *history)
     scope(states_unlock) struct state_locks locks = {0};
     scope(text_free) char *busy = states_lock(dir, &history->name, 1, 0, &locks);
     uint64_t now_ms = clock_wall_ms(), unordered_ms = states_mark(dir, name, MARK_UNORDERED);
-    char *problem = states_list(dir, name, &history->states);
+    char *problem;
 
+    if (!order)
+        keep_unordered(dir, name, unordered_ms);
+    problem = states_list(dir, name, &history->states);
     unordered_ms = order ? 0 : unordered_ms ? unordered_ms : now_ms;
     (void)states_set_mark(dir, name, MARK_UNORDERED, unordered_ms);
     states_judge(dir, name, &history->states);
@@ -124,7 +142,8 @@ static bool is_listed(const struct retained_state *state)
     return state->reason == RETAIN_PERIODIC || state->reason == RETAIN_KEPT;
 }
 
-/* Return NULL if there is nothing to list. The caller frees the result. */
+/* Return NULL if there are no states. A history that lists none shows that a standby copy is still
+ * there. The caller frees the result. */
 static Volume__History *describe(const struct history *history)
 {
     const struct states *states = &history->states;
@@ -133,11 +152,11 @@ static Volume__History *describe(const struct history *history)
 
     while (first > 0 && count < LIMIT_HISTORY_STATES)
         count += is_listed(&states->items[--first]);
-    if (count == 0)
+    if (states->count == 0)
         return NULL;
     out = (Volume__History *)message_new(&volume__history__descriptor);
     out->volume = mem_string(history->name);
-    out->states_ms = mem_new_array(uint64_t, count);
+    out->states_ms = mem_new_array(uint64_t, count + 1);
     for (size_t i = first; i < states->count; i++)
         if (is_listed(&states->items[i]))
             out->states_ms[out->n_states_ms++] = states->items[i].ms;

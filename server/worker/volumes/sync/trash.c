@@ -13,7 +13,7 @@
 #include "server/system/log.h"
 #include "server/system/spawn.h"
 #include "server/worker/runtime/tree.h"
-#include "server/worker/volumes/standby/states.h"
+#include "server/worker/volumes/standby/last_state.h"
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/sync/chore.h"
 #include "storage/files/directory.h"
@@ -160,7 +160,7 @@ static char *keep_last_state(const char *dir, const char *name, const char *subv
 
     if (problem || (access(subvolume, F_OK) < 0 && errno == ENOENT))
         return problem;
-    problem = states_keep_present(dir, name, subvolume);
+    problem = last_state_keep(dir, name, subvolume);
     if (problem && text_ends_with(problem, strerror(ENOSPC)))
         free(steal(problem));
     return problem;
