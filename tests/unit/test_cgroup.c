@@ -108,6 +108,19 @@ TEST(limits_are_written_to_the_cgroup_files)
     }
 }
 
+TEST(a_base_that_systemd_has_removed_is_created_again)
+{
+    char expected[32];
+
+    if (!base.dir_count || base.unified)
+        return;
+    for (size_t i = 0; i < base.dir_count; i++)
+        ck_assert_int_eq(rmdir(base.dirs[i]), 0);
+    create_cgroups(512, 0);
+    snprintf(expected, sizeof expected, "%ld", 1024 * sysconf(_SC_NPROCESSORS_ONLN));
+    check_file(base.dirs[0], "cpu.shares", expected);
+}
+
 TEST(a_limit_too_small_for_the_kernel_is_its_least)
 {
     if (!base.dir_count)

@@ -92,14 +92,11 @@ static int try_base(const char *dir)
 }
 
 /* Create the group `cais` with CPU shares for all of the host's cores; within it, tasks share in
- * proportion to their reservations. Replaces *dir with the group's path. */
-static int create_top_group(char **dir)
+ * proportion to their reservations. */
+static int create_top_group(const char *top)
 {
-    char *top = mem_format("%s" TOP, *dir);
     int r;
 
-    free(*dir);
-    *dir = top;
     if (mkdir(top, 0755) < 0 && errno != EEXIST)
         return err_new(-errno);
     r = write_text(top, "cpu.shares", "%ld", CPU_UNITS * sysconf(_SC_NPROCESSORS_ONLN));
@@ -111,17 +108,14 @@ static int find_version_1(struct cgroup_base *out, bool shared)
     static const char *const controllers[] = {"cpu", "memory"};
 
     for (size_t i = 0; i < CGROUP_DIRS_MAX; i++) {
-        scope(text_free) char *point = NULL;
-        int r = cgroup_mount_find(controllers[i], &point, &out->dirs[i]);
+        scope(text_free) char *point = NULL, *own = NULL;
+        int r = cgroup_mount_find(controllers[i], &point, &own);
 
         if (r < 0)
             return err_up(r);
         out->dir_count = i + 1;
-        if (shared) {
-            free(out->dirs[i]);
-            out->dirs[i] = steal(point);
-        }
-        r = create_top_group(&out->dirs[i]);
+        out->dirs[i] = mem_format("%s" TOP, shared ? point : own);
+        r = create_top_group(out->dirs[i]);
         if (r == 0)
             r = try_base(out->dirs[i]);
         if (r < 0)
@@ -267,16 +261,18 @@ static char *group_of_task(const char *base_dir, const char *task_id)
     return mem_format("%s/cais-%s", base_dir, task_id);
 }
 
+/* In version 1, systemd removes the group `cais` from time to time while it has no processes. */
 static int make_dirs(const struct cgroup_base *base, const char *task_id, char **dirs)
 {
     for (size_t i = 0; i < base->dir_count; i++) {
-        char *dir = group_of_task(base->dirs[i], task_id);
+        scope(text_free) char *dir = group_of_task(base->dirs[i], task_id);
+        int r = base->unified ? 0 : create_top_group(base->dirs[i]);
 
-        if (mkdir(dir, 0755) < 0 && errno != EEXIST) {
-            free(dir);
+        if (r < 0)
+            return err_up(r);
+        if (mkdir(dir, 0755) < 0 && errno != EEXIST)
             return err_new(-errno);
-        }
-        dirs[i] = dir;
+        dirs[i] = steal(dir);
     }
     return 0;
 }
