@@ -155,9 +155,9 @@ def free_port(host):
 class Registry:
     """Debian's docker-registry on loopback: plain HTTP, with a user if one is given. Its files are in `path`."""
 
-    def __init__(self, path, user=None, password=None, host="127.0.0.1"):
+    def __init__(self, path, user=None, password=None, host="127.0.0.1", port=None):
         self.path, self.user, self.password, self.host = pathlib.Path(path), user, password, host
-        self.address = f"{host}:{free_port(host)}"
+        self.address = f"{host}:{port or free_port(host)}"
         self.process = None
 
     def settings(self):

@@ -35,7 +35,9 @@ class Step:
         """Return the command, with the page's abbreviations filled in from earlier commands' output."""
         if "…" not in self.command:
             return self.command
-        return re.search(pattern(self.command), printed).group()
+        if whole := re.search(pattern(self.command), printed):
+            return whole.group()
+        return re.sub(r"(CAIS1-\w+-)…", lambda start: re.findall(rf"{start[1]}[-\w]+", printed)[-1], self.command)
 
     def has(self, cue):
         return any(cue in line for line in (self.command, *self.shown))
@@ -50,13 +52,17 @@ def pattern(line):
     return ".*".join(map(re.escape, line.split("…")))
 
 
-def steps(page=PAGE):
+def steps(page=PAGE, each=""):
+    """A command whose prompt names no machine is for `each`."""
     found, heading, shown = [], "", []
     for line in re.split(r"(?<!\\)\n", page.read_text()):
         if line.startswith("## "):
             heading = line.removeprefix("## ")
         elif prompt := re.fullmatch(r"    (?:(\w)#|\$) (.+)", line, re.S):
             found.append(Step(heading, prompt[1] or "", prompt[2], shown := []))
+        elif each and line.startswith("    # "):
+            shown = []
+            found += [Step(heading, machine, line.removeprefix("    # "), shown) for machine in each]
         elif line.startswith("    "):
             shown.append(line.removeprefix("    "))
         elif line:
@@ -130,8 +136,8 @@ class Reader:
     repeated until their output is right.
     """
 
-    def __init__(self, page, terminals, polled=()):
-        self.steps, self.terminals, self.polled, self.printed = steps(GUIDES / page), terminals, polled, ""
+    def __init__(self, page, terminals, polled=(), each=""):
+        self.steps, self.terminals, self.polled, self.printed = steps(GUIDES / page, each), terminals, polled, ""
 
     def follow(self, until=None):
         """Continue up to this heading, or to the end of the page."""

@@ -1,6 +1,6 @@
 """Three machines are set up as in docs/guides/first-cluster.md. Then `cais setup` is run again, and with invalid input.
 
-The machines have no systemd, and apt-get only puts the program in place: tests/vm/package has both for real.
+The machines have no systemd, and apt-get only puts the program in place: tests/systemd has both for real.
 """
 import json
 import re
