@@ -110,13 +110,16 @@ def test_a_task_reaches_the_listeners_of_its_own_machine(world):
 
 def test_a_listener_does_not_open_the_port_of_another_program(world):
     elbv2 = world.site.client("elbv2")
-    admit(world.ec2, world.front, machines.RPC_PORT, "0.0.0.0/0")
+    (world.site.path / "index.html").write_text("other")
+    world.a.daemon("other", "busybox", "httpd", "-f", "-p", 8009, "-h", world.site.path)
+    wait_until("the other program answers", lambda: world.site.fetch(world.a, world.a.address, 8009) == "other")
+    admit(world.ec2, world.front, 8009, "0.0.0.0/0")
     admit(world.ec2, world.front, 8002, "0.0.0.0/0")
-    for port in (machines.RPC_PORT, 8002):
+    for port in (8009, 8002):
         elbv2.create_listener(LoadBalancerArn=world.balancer, Protocol="HTTP", Port=port, DefaultActions=respond("here"))
     wait_until("the later one answers", lambda: world.site.fetch(world.on_a, world.a.address, 8002))
     with machines.inside(world.site.network(world.on_a)), pytest.raises(ConnectionRefusedError):
-        socket.create_connection((world.a.address, machines.RPC_PORT), harness.HANG_S)
+        socket.create_connection((world.a.address, 8009), harness.HANG_S)
 
 
 @contextlib.contextmanager

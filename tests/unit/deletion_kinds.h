@@ -284,11 +284,12 @@ static void count_records(struct record_counts out[TABLE_COUNT])
                          0);
 }
 
-/* Journal tables keep their newest entries, even those about deleted resources. */
+/* Journal tables keep their newest entries, even those about deleted resources. Workers list a
+ * deleted volume's states for a week, and simulated ones for ever. */
 static bool may_stay(const struct kind *kind, const char *table)
 {
     each_line(line, kind, "keeps") if (has_word(line->rest, table)) return true;
-    return has_word("state_change network_change alarm_event", table);
+    return has_word("state_change network_change alarm_event volume_history", table);
 }
 
 static void expect_no_leftovers(const struct kind *kind, int state,
