@@ -51,7 +51,7 @@ int topic_refuses_alarm(struct txn *txn, const State__Settings *settings, const 
     if (r < 0)
         return err_up(r);
     document = topic ? attributes_get(topic->attributes, topic->n_attributes, "Policy") : NULL;
-    *out = text_or(document, NULL) && !policy_admits(settings, document, topic->name, alarm_name);
+    *out = document && *document && !policy_admits(settings, document, topic->name, alarm_name);
     return 0;
 }
 
@@ -88,6 +88,7 @@ int inspect_alarm_rights(const struct render *render, Operator__Inspection *insp
 
     while (scan_next(&scan, &alarm))
         for (size_t i = 0; alarm_actions_enabled(alarm) && i < states->n_values && !scan.error; i++)
-            scan.error = inspect_actions(render, alarm, states->values[i].value, inspection);
+            scan.error = inspect_actions(render, alarm, (State__AlarmState)states->values[i].value,
+                                         inspection);
     return err_up(scan.error);
 }
