@@ -35,7 +35,7 @@ def processes_with(text):
 
 
 def test_a_copy_that_started_empty_does_not_allow_removing_the_one_with_the_data(cluster):
-    cluster.add_service("app", volumes="prefer")
+    cluster.add_service("app", standby=False, volumes="prefer")
     task, _ = cluster.wait_running("app")
     cluster.start_workers("w12")
     cluster.run_cais("m1", "workers", "drain", "w11")

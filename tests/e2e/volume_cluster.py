@@ -35,10 +35,11 @@ class VolumeCluster(managers.Managers):
 
     close = end
 
-    def add_service(self, name, volume=None, command=WRITE, configuration=ALONE, **tags):
+    def add_service(self, name, volume=None, command=WRITE, configuration=ALONE, standby=True, **tags):
         """A service of one task, which appends its id to the volume's file `starts`."""
+        shared = {"scope": "shared", "autoprovision": True, **({} if standby else WITHOUT_STANDBY)}
         self.ecs.register_task_definition(
-            family=name, volumes=[{"name": volume or name, "dockerVolumeConfiguration": {"scope": "shared", "autoprovision": True}}],
+            family=name, volumes=[{"name": volume or name, "dockerVolumeConfiguration": shared}],
             containerDefinitions=[{"name": "main", "image": "none", "memory": 32, "command": ["sh", "-c", command],
                                    "mountPoints": [{"sourceVolume": volume or name, "containerPath": "/data"}]}])
         self.ecs.create_service(serviceName=name, taskDefinition=name, desiredCount=1, deploymentConfiguration=configuration,

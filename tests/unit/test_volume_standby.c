@@ -420,6 +420,19 @@ TEST(the_worker_with_all_that_is_left_cannot_be_removed_in_passing)
     problem_free(problem);
 }
 
+TEST(a_worker_whose_copy_differs_from_another_is_not_taken_for_the_source)
+{
+    Operator__RemoveWorkerRequest request = OPERATOR__REMOVE_WORKER_REQUEST__INIT;
+    Command__Problem *problem = NULL;
+
+    has_store(W3, "data", GIB, "");
+    ck_assert_copies("w1:present w3:present");
+    request.name = "w3";
+    ck_assert_int_eq(departure_check(w.txn, &request.base, &problem), 0);
+    ck_assert_contains(problem->text, "w3 has its own version of the volume data");
+    problem_free(problem);
+}
+
 TEST(a_standby_copy_that_its_worker_has_lost_is_no_longer_offered)
 {
     has_store(W2, "", GIB, "data");

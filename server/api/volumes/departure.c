@@ -40,7 +40,7 @@ static int add_copy(void *context, struct txn *txn, uint64_t volume_seq)
         r = table_get(txn, &volume_table, key_number(volume_seq), &volume);
     if (volume)
         r = has_other_copy(txn, copy, &has_other);
-    if (volume && standby_exists(volume))
+    if (volume && !has_other && standby_exists(volume))
         buffer_append_format(&list->text,
                              "%snewer data of the volume %.64s than its standby copy may have",
                              list->text.len ? "; " : "", volume->name);
