@@ -177,11 +177,11 @@ def pytest_runtest_makereport(item, call):
 
 
 def keep_logs(directory, name):
-    """Save a failed test's logs. Databases, sockets and the like are skipped, and so are links, since images' links point
-    outside."""
+    """Save a failed test's logs. Databases, sockets, stores of volumes and the like are skipped, and so are links, since
+    images' links point outside."""
     def others(folder, names):
         paths = [pathlib.Path(folder, n) for n in names]
-        return [p.name for p in paths if p.is_symlink() or not p.is_dir() and (
+        return [p.name for p in paths if p.is_symlink() or p.name == "store" and p.is_mount() or not p.is_dir() and (
             not p.is_file() or p.suffix == ".mdb" or p.stat().st_size > KEPT_BYTES_MAX)]
     shutil.rmtree(KEPT / name, ignore_errors=True)
     with contextlib.suppress(shutil.Error):  # Files may vanish, since the lab still runs. The others are copied.

@@ -129,7 +129,9 @@ class Writer:
     def remove_old_copies(self):
         for index, volume in enumerate(self.volumes):
             for worker in [worker for worker, state in self.copies(index).items() if state == "superseded"]:
-                self.cais("volumes", "remove", volume, "--worker", worker, "--yes")
+                # It fails while a worker that has just returned still stops its tasks. The order stands.
+                self.lab.run_cais("volumes", "remove", volume, "--worker", worker, "--yes", "--dir", self.lab.directory)
+                wait_until("the old copy is gone", lambda: worker not in self.copies(index))
 
     def stop(self):
         self.ecs.delete_service(service=self.name, force=True)
