@@ -23,7 +23,9 @@ const char *parameter_path(const char *text)
     const size_t kind = strlen("parameter");
     const char *resource = arn_resource_part(text, "ssm");
 
-    return resource && strncmp(resource, "parameter/", kind + 1) == 0 ? resource + kind : NULL;
+    if (!resource || strncmp(resource, "parameter/", kind + 1) != 0)
+        return NULL;
+    return resource + kind + strspn(resource + kind, "/") - 1;
 }
 
 char *parameter_other_name(const char *name)

@@ -18,8 +18,9 @@
 /* Return the parameter's ARN. The caller frees the result. */
 char *parameter_arn(const State__Settings *settings, const char *name);
 
-/* Return a pointer to the path in a parameter ARN, including its leading slash, or NULL if `text`
- * is not such an ARN. Anything after a colon is a selector, not part of the name. */
+/* Return a pointer to the path in a parameter ARN, or NULL if `text` is not such an ARN. The path
+ * has exactly one leading slash, so policies see one ARN however it was written. Anything after a
+ * colon is a selector, not part of the name. */
 const char *parameter_path(const char *text);
 
 /* Return "/db" for "db" and "db" for "/db", or NULL for a multi-level name, which has only one
