@@ -250,6 +250,7 @@ const struct access_need *access_decide(const struct access_need *need,
         query.resource = need->resource;
         query.keys = need->keys;
         query.key_count = need->key_count;
+        query.has_unknown_tags = need->has_unknown_tags;
         policy_decide(set, &query, &decision);
         if (!deciding || decision.verdict == POLICY_DENIED ||
             (decision.verdict == POLICY_ALLOWED && out->verdict != POLICY_ALLOWED)) {

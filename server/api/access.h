@@ -38,6 +38,7 @@ struct access_need {
     size_t key_count;
     const char *trust_policy;    /* A role's trust policy, which must also allow it; or NULL. */
     const char *resource_policy; /* A topic's policy, which may allow or deny it; or NULL. */
+    bool has_unknown_tags;       /* The resource may be created later, with any tags. */
     /* The next alternative. One alternative must be allowed, and none denied. */
     struct access_need *alternative;
 };

@@ -358,6 +358,8 @@ static bool is_undecidable(const struct condition *condition, const struct polic
     for (const char *const *key = request->unknown_keys; key && *key; key++)
         if (strcasecmp(*key, condition->key) == 0)
             return true;
+    if (request->has_unknown_tags && strcasestr(condition->key, ":ResourceTag/"))
+        return true;
     return condition->unsupported && key_may_apply(condition->unsupported, request->action) &&
            !key_in_request(request, condition->unsupported);
 }

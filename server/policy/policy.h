@@ -104,6 +104,7 @@ struct policy_request {
     bool lenient;
     /* Keys that fail closed in this request, like unsupported ones. Ends with NULL; may be NULL. */
     const char *const *unknown_keys;
+    bool has_unknown_tags; /* So do the keys of the resource's tags. */
 };
 
 /* ---- the policies that apply to a request */

@@ -234,6 +234,37 @@ TEST(a_secret_that_does_not_exist_yet_needs_the_right_to_its_future_arn)
     close_access();
 }
 
+TEST(a_deny_by_tag_covers_what_does_not_exist_yet)
+{
+    open_access();
+    eve_may("{'Effect':'Allow','Resource':'*','Action':'*'},"
+            "{'Effect':'Deny','Resource':'*','Action':['secretsmanager:*','ssm:*'],"
+            "'Condition':{'StringEquals':{'aws:ResourceTag/env':'prod'}}}");
+    define("secret", SECRET(AWS("secretsmanager") "secret:later"));
+    expect_at_all_starts("secretsmanager:GetSecretValue", "secret:later-");
+    define("parameter", SECRET(AWS("ssm") "parameter/later"));
+    expect_at_all_starts("ssm:GetParameters", "parameter/later");
+    define("existing", SECRET(AWS("ssm") "parameter/app/db"));
+    expect("ecs:RunTask", "{'task_definition':'$revision'}", NULL, NULL);
+    close_access();
+}
+
+TEST(further_slashes_in_the_arn_of_a_parameter_do_not_avoid_a_deny)
+{
+    open_access();
+    eve_may("{'Effect':'Allow','Resource':'*','Action':'*'},"
+            "{'Effect':'Deny','Action':'ssm:*','Resource':'" AWS("ssm") "parameter/app/*'}");
+    expect("ssm:GetParameter",
+           "{'name':'" AWS("ssm") "parameter/"
+                                  "/app/db'}",
+           "ssm:GetParameter", "parameter/app/db");
+    define("slashes", SECRET(AWS("ssm") "parameter/"
+                                        "/"
+                                        "/app/db"));
+    expect_at_all_starts("ssm:GetParameters", "parameter/app/db");
+    close_access();
+}
+
 TEST(a_file_system_with_a_policy_decides_at_each_mount)
 {
     open_access();

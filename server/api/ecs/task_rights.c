@@ -45,25 +45,48 @@ int access_value(struct access *access, const char *value_from)
     return r < 0 ? err_up(r) : 0;
 }
 
+/* A parameter that does not exist yet can get any tags. */
+static int need_parameter(struct access *access, const char *value_from)
+{
+    scope(parameter_record_free) State__Parameter *parameter = NULL;
+    int r = access_parameter(access, READ_PARAMETER, value_from);
+
+    if (r == 0)
+        r = parameter_find(access->txn, value_from, &parameter);
+    if (r > 0)
+        access->last->has_unknown_tags = true;
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* A secret that does not exist yet can get any suffix and any tags. */
+static int need_secret(struct access *access, const char *value_from,
+                       const struct secret_reference *reference)
+{
+    scope(secret_record_free) State__Secret *secret = NULL;
+    int r = access_secret(access, READ_SECRET, value_from);
+
+    if (r == 0)
+        r = secret_find(access->txn, reference, &secret);
+    if (r <= 0)
+        return err_up(r);
+    r = access_secret(access, READ_SECRET, access_text(access, "%s-??????", reference->name));
+    access->last->has_unknown_tags = true;
+    return err_up(r);
+}
+
 /* Require the rights to all that a reference can mean when it is read, later and as the account. A
- * plain name passes between a parameter and a secret as they are created and deleted, and a secret
- * that does not exist yet can get any suffix. */
+ * plain name passes between a parameter and a secret as they are created and deleted. */
 static int need_all_meanings(struct access *access, const char *value_from)
 {
     scope(secret_reference_fini) struct secret_reference reference = {0};
-    scope(secret_record_free) State__Secret *secret = NULL;
     int r;
 
     secret_reference_read(value_from, &reference);
     if (!reference.is_arn && strchr(value_from, ':')) /* A parameter's ARN, version or label. */
-        return err_up(access_parameter(access, READ_PARAMETER, value_from));
-    r = access_secret(access, READ_SECRET, value_from);
-    if (r == 0)
-        r = secret_find(access->txn, &reference, &secret);
-    if (r > 0)
-        r = access_secret(access, READ_SECRET, access_text(access, "%s-??????", reference.name));
+        return err_up(need_parameter(access, value_from));
+    r = need_secret(access, value_from, &reference);
     if (r == 0 && !reference.is_arn && parameter_name_is_valid(value_from))
-        r = access_parameter(access, READ_PARAMETER, value_from);
+        r = need_parameter(access, value_from);
     return err_up(r);
 }
 
