@@ -173,3 +173,20 @@ def test_managers_that_are_restored_do_not_delete_a_volume_again(cluster):
     cluster.ecs.update_service(service="db", desiredCount=1)
     task, _ = cluster.wait_running("db")
     assert starts(cluster, "db") == {home: ["newer", task]}
+
+
+def test_a_task_that_ended_after_a_backup_does_not_start_again_without_its_volume(cluster):
+    cluster.add_service("db", standby=False)
+    task, worker = cluster.wait_running("db")
+    cluster.wait_copies("db", **{worker: "present"})
+    cluster.back_up("m1", cluster.path / "backup")
+    cluster.stop_tasks("db")
+    assert cluster.volumes("remove", "db", "--yes").returncode == 0
+    wait_until("the worker has forgotten the task", lambda: not (cluster.path / worker / "tasks" / task).exists())
+    cluster.kill("m1")
+    assert harness.Lab.run_cais("restore", cluster.path / "backup", cluster.path / "m2").returncode == 0
+    cluster.bootstrap("m2")
+    cluster.ecs = cluster.client(cluster.leader())
+    wait_until("the task has stopped", lambda: cluster.ecs.describe_tasks(tasks=[task])["tasks"][0]["lastStatus"] == "STOPPED")
+    cluster.wait_event("db", "no longer available")
+    assert not (cluster.path / worker / "volumes/db").exists()

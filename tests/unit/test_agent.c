@@ -49,7 +49,7 @@ static size_t report_and_acknowledge(void)
 }
 
 /* Build a response from a string: "1" runs task 1, "-1" stops it, "1~" keeps it running while it
- * drains, and "1?" runs it without supplying its definition. */
+ * drains, "1!" keeps it running, and "1?" runs it without supplying its definition. */
 static Worker__PullResponse *response(const char *text, bool complete)
 {
     Worker__PullResponse *result = mem_new(Worker__PullResponse);
@@ -75,6 +75,7 @@ static Worker__PullResponse *response(const char *text, bool complete)
         if (*end == '?')
             assignment->revision = 2;
         assignment->drains = *end == '~';
+        assignment->has_started = *end == '!';
         result->assignments[result->n_assignments++] = assignment;
     }
     free(copy);
@@ -130,6 +131,7 @@ static const struct {
     {"a new task is started", NONE, false, false, "1", "start 1"},
     {"a new task to stop was never here: it is stopped", NONE, false, false, "-1", "deny 1"},
     {"a new task without its definition cannot run", NONE, false, false, "1?", "deny 1"},
+    {"a task that has run and was forgotten does not run twice", NONE, false, true, "1!", "deny 1"},
     {"a task that is known is not started again", STATE__TASK_STATE__TASK_PENDING, false, false,
      "1", ""},
     {"a running task goes on", STATE__TASK_STATE__TASK_RUNNING, false, true, "1", ""},

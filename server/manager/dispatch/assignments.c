@@ -641,6 +641,7 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     assignment->overrides = steal(task->overrides);
     assignment->attachment = steal(task->attachment);
     assignment->drains = task_drains(status);
+    assignment->has_started = !starts;
     if (starts) {
         assignment->tags = steal(task->tags);
         assignment->n_tags = task->n_tags;

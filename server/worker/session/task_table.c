@@ -336,7 +336,7 @@ static void decide_new(const Worker__PullResponse *response, const Worker__Assig
                        struct agent_plan *plan)
 {
     const Worker__Definition *definition =
-        assignment->stop ? NULL : find_definition(response, assignment);
+        assignment->stop || assignment->has_started ? NULL : find_definition(response, assignment);
     struct agent_action *action;
 
     if (text_in_array(assignment->task_id, response->deferred, response->n_deferred))
@@ -453,15 +453,23 @@ void agent_decide(const struct agent *agent, uint64_t pull, const Worker__PullRe
     free(listed.ids);
 }
 
+static Command__TaskReport *rejection(const Worker__Assignment *assignment, uint64_t now_ms)
+{
+    const char *id = assignment->task_id;
+
+    if (assignment->stop)
+        return report_stopped(id, STATE__STOP_CODE__STOP_NONE, "", now_ms);
+    if (assignment->has_started)
+        return report_stopped(id, STATE__STOP_CODE__STOP_ESSENTIAL_CONTAINER_EXITED,
+                              "The worker no longer has the task", now_ms);
+    return report_stopped(
+        id, STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
+        "CannotStartContainerError: the task definition was missing from the assignment", now_ms);
+}
+
 static void reject(struct agent *agent, const struct agent_action *action, uint64_t now_ms)
 {
-    bool stopped = action->assignment->stop;
-    Command__TaskReport *report = report_stopped(
-        action->task_id,
-        stopped ? STATE__STOP_CODE__STOP_NONE : STATE__STOP_CODE__STOP_TASK_FAILED_TO_START,
-        stopped ? ""
-                : "CannotStartContainerError: the task definition was missing from the assignment",
-        now_ms);
+    Command__TaskReport *report = rejection(action->assignment, now_ms);
 
     add(agent, action->task_id);
     agent_observe(agent, report);
