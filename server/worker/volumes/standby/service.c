@@ -37,7 +37,7 @@ enum {
 struct service {
     Volume__StandbyPlan *plan;
     struct pace *paces; /* One for each order, of use for a source's. */
-    uint64_t settled_serial;
+    uint64_t confirmed_serial;
     struct frame_reader input;
     struct list children;
     struct link *listener;                 /* NULL until an order needs it. */
@@ -326,16 +326,17 @@ static bool read_agent(struct service *service)
     return is_open;
 }
 
-static void settle(struct service *service)
+/* Report the plan's serial to the agent, once no connection of a withdrawn order is left. */
+static void confirm_plan(struct service *service)
 {
     Volume__StandbyNews news = VOLUME__STANDBY_NEWS__INIT;
 
-    if (service->settled_serial == service->plan->serial)
+    if (service->confirmed_serial == service->plan->serial)
         return;
     list_each (link, &service->children)
         if (child_of(link)->is_killed && child_of(link)->kind == CHILD_CONNECTION)
             return;
-    news.serial = service->settled_serial = service->plan->serial;
+    news.serial = service->confirmed_serial = service->plan->serial;
     send_to_agent(&news);
 }
 
@@ -404,7 +405,7 @@ int standby_service_main(int argc, char **argv)
     }
     for (is_open = is_open && lock_worker(service.plan->dir); is_open;) {
         freeze_sweep(service.plan->dir);
-        settle(&service);
+        confirm_plan(&service);
         is_open = turn(&service, start_all(&service));
     }
     list_each (link, &service.children)

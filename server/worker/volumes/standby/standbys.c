@@ -31,7 +31,7 @@ struct standbys {
     struct standbys_config config;
     bool is_enabled;
     Volume__StandbyPlan *plan;
-    uint64_t settled_serial;
+    uint64_t confirmed_serial;
 
     pid_t pid;        /* Until it is reaped, or 0. */
     uv_poll_t *watch; /* Of the socket to it, or NULL. */
@@ -173,7 +173,7 @@ static void hang_up(struct standbys *standbys)
     close(standbys->socket);
     frame_reader_fini(&standbys->input);
     buffer_fini(&standbys->output);
-    standbys->settled_serial = 0;
+    standbys->confirmed_serial = 0;
 }
 
 /* Return whether anything is different now. */
@@ -187,7 +187,7 @@ static bool take_news(struct standbys *standbys, Volume__StandbyNews *news)
         standbys->histories = steal(news->inventory);
     }
     if (news->serial)
-        standbys->settled_serial = news->serial;
+        standbys->confirmed_serial = news->serial;
     if (news->port)
         standbys->port = news->port;
     if (news->round)
@@ -353,7 +353,7 @@ void standbys_refresh(struct standbys *standbys)
 /* Without a store, no round can have anything to commit. */
 bool standbys_is_settled(const struct standbys *standbys)
 {
-    return (standbys->watch && standbys->settled_serial == standbys->plan->serial) ||
+    return (standbys->watch && standbys->confirmed_serial == standbys->plan->serial) ||
            !snapshot_store_exists(standbys->config.dir);
 }
 
