@@ -123,6 +123,7 @@ def test_a_deleted_volume_comes_back_and_a_return_to_an_earlier_state_can_be_und
 
     writer = writers("undone")
     writer.wait_copied()
+    wait_until("a new volume has a state to return to", lambda: "To return to one" in writer.cais("volumes", "history", "undone-data"))
     writer.stop()
     written = last_number(path())
     writer.cais("volumes", "remove", "undone-data", "--yes")

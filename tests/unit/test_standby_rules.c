@@ -8,6 +8,7 @@
 
 /* A time as day, hour and minute. */
 #define AT(d, h, m) ((d)*RETENTION_DAY_MS + (h)*RETENTION_HOUR_MS + (m)*UINT64_C(60000))
+#define SECONDS(s)  ((s)*UINT64_C(1000))
 
 static const struct {
     const char *why;
@@ -15,24 +16,45 @@ static const struct {
     uint64_t unordered_ms, now_ms;
     const char *reasons; /* By enum retention_reason: -, r, p or k. */
 } histories[] = {
-    {"only the newest of this hour",
-     {{.ms = AT(9, 5, 1)}, {.ms = AT(9, 5, 2)}},
+    {"the first at once", {{.ms = AT(9, 5, 1)}}, 0, AT(9, 5, 1), "p"},
+    {"the first, the peer's and the newest of this minute",
+     {{.ms = AT(9, 5, 1)},
+      {.ms = AT(9, 5, 1) + SECONDS(5)},
+      {.ms = AT(9, 5, 1) + SECONDS(10), 0, true},
+      {.ms = AT(9, 5, 1) + SECONDS(15)}},
      0,
-     AT(9, 5, 3),
-     "-r"},
-    {"the peer's", {{.ms = AT(9, 5, 1), 0, true}, {.ms = AT(9, 5, 2)}}, 0, AT(9, 5, 3), "rr"},
+     AT(9, 5, 1) + SECONDS(20),
+     "p-rr"},
+    {"the last of each minute, for ten minutes",
+     {{.ms = AT(9, 4, 50)},
+      {.ms = AT(9, 5, 1)},
+      {.ms = AT(9, 5, 2)},
+      {.ms = AT(9, 5, 2) + SECONDS(5)},
+      {.ms = AT(9, 5, 3)}},
+     0,
+     AT(9, 5, 12),
+     "p--pp"},
+    {"the last of each ten minutes, for an hour",
+     {{.ms = AT(9, 3, 50)},
+      {.ms = AT(9, 4, 9)},
+      {.ms = AT(9, 4, 11)},
+      {.ms = AT(9, 4, 19)},
+      {.ms = AT(9, 4, 21)}},
+     0,
+     AT(9, 5, 12),
+     "p--pp"},
     {"the last of each hour",
      {{.ms = AT(9, 3, 10)},
       {.ms = AT(9, 3, 59)},
       {.ms = AT(9, 4, 0)},
       {.ms = AT(9, 4, 1)},
-      {.ms = AT(9, 5, 1)}},
+      {.ms = AT(9, 5, 3)}},
      0,
      AT(9, 5, 3),
-     "-p-pr"},
+     "pp-pr"},
     {"an idle volume's newest", {{.ms = AT(1, 5, 1)}}, 0, AT(30, 5, 3), "p"},
     {"an old state that was the newest until just now",
-     {{.ms = AT(1, 5, 1)}, {.ms = AT(30, 5, 1)}},
+     {{.ms = AT(1, 5, 1)}, {.ms = AT(30, 5, 3)}},
      0,
      AT(30, 5, 3),
      "pr"},
@@ -47,7 +69,7 @@ static const struct {
      AT(9, 5, 3),
      "--pp"},
     {"a kept state displaces none",
-     {{.ms = AT(9, 4, 10)}, {.ms = AT(9, 4, 20), AT(9, 4, 20)}, {.ms = AT(9, 5, 1)}},
+     {{.ms = AT(7, 4, 10)}, {.ms = AT(7, 4, 20), AT(7, 4, 20)}, {.ms = AT(9, 5, 3)}},
      0,
      AT(9, 5, 3),
      "pkr"},
@@ -56,7 +78,7 @@ static const struct {
      0,
      AT(9, 5, 3),
      "-kp"},
-    {"a peer's clock is ahead", {{.ms = AT(9, 6, 1)}, {.ms = AT(9, 6, 2)}}, 0, AT(9, 5, 3), "-r"},
+    {"a peer's clock is ahead", {{.ms = AT(9, 6, 1)}, {.ms = AT(9, 6, 2)}}, 0, AT(9, 5, 3), "pr"},
     {"without an order, nothing ages",
      {{.ms = AT(2, 4, 30)}, {.ms = AT(2, 5, 30)}},
      AT(2, 5, 40),
@@ -83,12 +105,12 @@ TEST(states_are_retained, .rows = ROWS(histories))
                   reasons);
 }
 
-TEST(a_busy_volume_keeps_a_day_of_hours_and_a_week_of_days)
+TEST(a_busy_volume_keeps_its_last_minutes_hours_and_days)
 {
     struct retained_state states[LIMIT_HISTORY_STATES];
     size_t count = 0;
 
-    for (uint64_t now_ms = AT(1, 0, 7); now_ms < AT(20, 12, 30); now_ms += AT(0, 0, 7)) {
+    for (uint64_t now_ms = AT(1, 0, 7); now_ms < AT(20, 12, 30); now_ms += SECONDS(50)) {
         size_t judged = count + 1;
 
         ck_assert_uint_lt(count, LIMIT_HISTORY_STATES);
@@ -99,8 +121,8 @@ TEST(a_busy_volume_keeps_a_day_of_hours_and_a_week_of_days)
             if (states[i].reason != RETAIN_NOT)
                 states[count++] = states[i];
     }
-    ck_assert_uint_eq(count, 6 + 24 + 1); /* The last midnight is among the hours. */
-    ck_assert_uint_ge(states[0].ms, AT(13, 23, 53));
+    ck_assert_uint_eq(count, 6 + 23 + 5 + 10 + 1); /* Each period shares one with the next. */
+    ck_assert_uint_ge(states[0].ms, AT(13, 23, 59));
     ck_assert_uint_lt(states[0].ms, AT(14, 0, 0));
 }
 

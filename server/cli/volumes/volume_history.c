@@ -66,9 +66,7 @@ static void print_states(const struct volume_ref *volume, const json_t *response
     }
     free(states);
     if (count == 0) {
-        printf("No worker keeps an earlier state of %s. A new volume gets its first at the next "
-               "full hour.\n",
-               volume->name);
+        printf("No worker keeps an earlier state of %s.\n", volume->name);
         return;
     }
     table_print(table, stdout);

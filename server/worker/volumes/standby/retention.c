@@ -1,19 +1,26 @@
 #include "server/worker/volumes/standby/retention.h"
 
+static const struct period {
+    uint64_t ms;
+    uint64_t span_ms; /* For how long its last state is kept. */
+} periods[] = {
+    {RETENTION_MINUTE_MS, 10 * RETENTION_MINUTE_MS},
+    {10 * RETENTION_MINUTE_MS, RETENTION_HOUR_MS},
+    {RETENTION_HOUR_MS, RETENTION_DAY_MS},
+    {RETENTION_DAY_MS, RETENTION_WEEK_MS},
+};
+
 /* Return whether a state that was the newest until `until_ms` was so at the start of a period that
- * is less than `span_ms` ago. */
-static bool ends_period(uint64_t ms, uint64_t until_ms, uint64_t period_ms, uint64_t span_ms,
-                        uint64_t now_ms)
-{
-    uint64_t start_ms = until_ms / period_ms * period_ms;
-
-    return ms < start_ms && start_ms + span_ms > now_ms;
-}
-
+ * is less than its span ago. */
 static bool is_periodic(uint64_t ms, uint64_t until_ms, uint64_t now_ms)
 {
-    return ends_period(ms, until_ms, RETENTION_HOUR_MS, RETENTION_DAY_MS, now_ms) ||
-           ends_period(ms, until_ms, RETENTION_DAY_MS, RETENTION_WEEK_MS, now_ms);
+    for (size_t i = 0; i < sizeof periods / sizeof *periods; i++) {
+        uint64_t start_ms = until_ms / periods[i].ms * periods[i].ms;
+
+        if (ms < start_ms && start_ms + periods[i].span_ms > now_ms)
+            return true;
+    }
+    return false;
 }
 
 void retention_judge(struct retained_state *states, size_t count, uint64_t unordered_ms,
@@ -26,12 +33,13 @@ void retention_judge(struct retained_state *states, size_t count, uint64_t unord
     for (size_t i = count; i-- > 0;) {
         struct retained_state *state = &states[i];
         bool is_newest = i == count - 1;
+        bool is_first = i == 0 && end_ms < state->ms + RETENTION_DAY_MS;
 
         if (has_expired)
             state->reason = RETAIN_NOT;
         else if (is_newest && unordered_ms)
             state->reason = RETAIN_KEPT;
-        else if (is_periodic(state->ms, until_ms, end_ms))
+        else if (is_first || is_periodic(state->ms, until_ms, end_ms))
             state->reason = RETAIN_PERIODIC;
         else
             state->reason = is_newest || state->is_shared ? RETAIN_FOR_ROUNDS : RETAIN_NOT;

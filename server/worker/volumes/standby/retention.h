@@ -8,15 +8,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define RETENTION_HOUR_MS UINT64_C(3600000)
-#define RETENTION_DAY_MS  (24 * RETENTION_HOUR_MS)
-#define RETENTION_WEEK_MS (7 * RETENTION_DAY_MS)
+#define RETENTION_MINUTE_MS UINT64_C(60000)
+#define RETENTION_HOUR_MS   (60 * RETENTION_MINUTE_MS)
+#define RETENTION_DAY_MS    (24 * RETENTION_HOUR_MS)
+#define RETENTION_WEEK_MS   (7 * RETENTION_DAY_MS)
 
 /* The strongest reason to keep a state. */
 enum retention_reason {
     RETAIN_NOT,
     RETAIN_FOR_ROUNDS, /* The newest, or shared with the peer. The next round replaces it. */
-    RETAIN_PERIODIC,   /* The newest before an hour of the last day, or a day of the last week. */
+    RETAIN_PERIODIC,   /* The first, or the newest before a recent minute, hour or day. */
     RETAIN_KEPT,       /* The last data before a removal, a move or a return to an earlier state. */
 };
 
