@@ -358,6 +358,7 @@ TEST(a_lost_worker_is_waited_for_until_the_operator_restores)
     lose_worker(W1); /* The leader repeats that for a task that is to stop. */
     complete_step_of("data");
     ck_assert_copies("w1:superseded w2:present");
+    ck_assert_uint_eq(data()->last_job->snapshot_ms, w.now_ms - 30 * UINT64_C(1000));
 }
 
 TEST(only_a_backup_that_is_clearly_newer_is_preferred, .rows = 2)

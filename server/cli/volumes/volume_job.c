@@ -1,6 +1,7 @@
 #include "server/cli/volumes/volume_job.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
@@ -44,13 +45,15 @@ static bool has_ended(void *context, const json_t *described)
     return !job;
 }
 
+/* The state of an idle volume is older than the time until which its standby copy was current. */
 static void print_state(const char *name, const json_t *job)
 {
     const double at = json_number_value(json_object_get(job, "stateAt"));
-    scope(text_free) char *state = state_text(at), *age = age_text(at);
+    const double current_at = json_number_value(json_object_get(job, "snapshotAt"));
+    scope(text_free) char *state = state_text(at), *age = age_text(MAX(at, current_at));
 
-    printf("%s is restored to its state of %s, %s. What was written since is not in it.\n", name,
-           state, age);
+    printf("%s is restored to its state of %s. It has what was written until %s.\n", name, state,
+           age);
 }
 
 static void print_success(const struct follower *follower, const json_t *job)

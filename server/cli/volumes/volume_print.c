@@ -1,7 +1,6 @@
 #include "server/cli/volumes/volume_print.h"
 
 #include <stdio.h>
-#include <time.h>
 
 #include "server/api/volumes/advice.h"
 #include "server/base/mem.h"
@@ -10,6 +9,7 @@
 #include "server/cli/advice.h"
 #include "server/cli/reply.h"
 #include "server/cli/table.h"
+#include "server/system/clock.h"
 #include "server/system/duration.h"
 
 /* ---- words */
@@ -28,7 +28,7 @@ static double time_of(const json_t *object, const char *key)
 
 char *age_text(double at)
 {
-    scope(text_free) char *age = volume_age_text((int64_t)at * 1000, (int64_t)time(NULL) * 1000);
+    scope(text_free) char *age = volume_age_text((int64_t)(at * 1000), (int64_t)clock_wall_ms());
 
     return at == 0 ? mem_string("never") : mem_format("%s ago", age);
 }

@@ -48,6 +48,8 @@ static int draft_one(struct txn *txn, const struct terms *terms, struct job_draf
     start(draft, terms->kind);
     draft->job->state_ms = found.state_ms;
     draft->job->replaces = terms->time_ms != 0;
+    if (terms->kind == VOLUME__JOB_KIND__JOB_RESTORE && !terms->time_ms)
+        draft->job->snapshot_ms = draft->volume->standby->current_ms;
     return err_up(job_draft_add_target(txn, draft, terms->worker_id, terms->fit));
 }
 
