@@ -18,7 +18,8 @@
 
 #define LIMIT_STANDBY_ROUND_MS  5000u  /* From the start of one round to that of the next. */
 #define LIMIT_STANDBY_REPORT_MS 30000u /* Between reports of rounds that sent nothing. */
-#define LIMIT_HISTORY_STATES    64u    /* In one volume.History. */
+#define LIMIT_HISTORY_STATES    64u /* In one volume.History, whose own_states has a bit for each. */
+#define LIMIT_VOLUME_SWITCHES   16u /* In one volume.Volume. */
 
 #define LIMIT_ARCHIVE_ROUND_MS    30000u /* Between uploads. */
 #define LIMIT_ARCHIVE_NAME_CHARS  64u

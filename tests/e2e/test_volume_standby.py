@@ -42,6 +42,11 @@ def last_number(path):
         return db.execute("select max(n) from numbers").fetchone()[0]
 
 
+def abandoned_states(writer):
+    """Return whether each state of the writer's first volume is abandoned."""
+    return {line.split()[0]: line.endswith("yes") for line in writer.cais("volumes", "history", writer.volumes[0]).splitlines() if line[0].isdigit()}
+
+
 def test_a_drain_and_a_shutdown_move_both_volumes_to_another_zone_and_lose_nothing(lab, writers):
     writer = writers("planned")
     writer.wait_copied()
@@ -79,10 +84,12 @@ def test_a_service_waits_for_its_dead_machine_until_the_command_that_it_shows(la
     last = wait_until("the old machine lists its last writes", lambda: (at := last_on_old_machine("asked-log")) > acknowledged[-2].time - 0.05 and
                       at == last_on_old_machine("asked-data") and at)
     assert last < next(line.time for line in writer.lines()[len(acknowledged):] if line.kind == "opened")
+    abandoned = abandoned_states(writer)
+    assert abandoned[time_text(last)] and not abandoned[min(abandoned)]
     assert last_number(lab.directory / worker / "volumes/asked-data") >= acknowledged[-1].number  # Opening it is a write.
     writer.stop()
     writer.cais("volumes", "restore", "asked-data", "--to", time_text(last))
-    assert writer.copies(1)[worker] == "present"
+    assert writer.copies(1)[worker] == "present" and not abandoned_states(writer)[time_text(last)]
     assert last_number(lab.directory / worker / "volumes/asked-data") >= acknowledged[-1].number
 
 

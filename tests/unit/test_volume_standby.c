@@ -1,5 +1,6 @@
 /* Test how the managers place standby copies, and move, fail over and return volumes with them. */
 #include "server/api/volumes/departure.h"
+#include "server/api/volumes/standby/lines.h"
 #include "server/api/volumes/standby/standby.h"
 #include "server/api/volumes/standby/standby_target.h"
 #include "server/manager/features/volumes/standby_scan.h"
@@ -498,6 +499,59 @@ TEST(a_return_on_another_worker_is_undone_for_the_whole_group_in_one_command)
     }
     ck_assert_contains(read_json("DescribeVolume", "{'name':'b'}"),
                        "on w2 is no longer used, but may have writes that are nowhere else");
+}
+
+TEST(a_return_abandons_the_later_states_until_it_is_undone)
+{
+    end_task(W1, 1);
+    has_store(W1, "data", GIB, "data");
+    call("RestoreVolume", "{'name':'data','time':3600}");
+    complete_step_of("data");
+    ck_assert_contains(read_json("ListVolumeStates", "{}"), "'abandonedTimes':[7200");
+    w.now_ms += MINUTE_MS;
+    call("RestoreVolume", "{'name':'data','time':10800}");
+    complete_step_of("data");
+    ck_assert_lacks(read_json("ListVolumeStates", "{}"), "abandonedTimes");
+}
+
+#define LINE(at, worker, parent, state)                                                            \
+    &(Volume__Switch)                                                                              \
+    {                                                                                              \
+        .at_ms = (at), .worker_seq = (worker), .parent_ms = (parent), .state_ms = (state)          \
+    }
+
+/* w1 is cut off and goes on writing. w2 fails over from 10, moves to w3, and the volume then
+ * returns to what w1 had at 25. */
+static Volume__Switch *switches[] = {LINE(20, W2, 0, 10), LINE(40, W3, 20, 39),
+                                     LINE(60, W1, 0, 25)};
+
+static const struct {
+    const char *why;
+    size_t switch_count;
+    uint64_t state_ms, taker_seq;
+    bool is_abandoned;
+} lines[] = {
+    {"nothing has happened", 0, 15, W1, false},
+    {"the state that was installed", 1, 10, 0, false},
+    {"written before the failover, and not copied", 1, 15, W1, true},
+    {"written by the old worker after the failover", 1, 25, W1, true},
+    {"written by the new worker at that time", 1, 25, W2, false},
+    {"received at that time", 1, 25, 0, false},
+    {"a move abandons nothing", 2, 39, W2, false},
+    {"and revives nothing", 2, 45, W1, true},
+    {"the return revives the old worker's line", 3, 15, W1, false},
+    {"up to its state", 3, 26, W1, true},
+    {"and abandons the other lines", 3, 22, W2, true},
+    {"the present line", 3, 70, W1, false},
+};
+
+TEST(a_state_is_abandoned_unless_the_present_data_stems_from_it, .rows = ROWS(lines))
+{
+    const Volume__Volume volume = {.switches = switches, .n_switches = lines[_i].switch_count};
+
+    ck_assert_msg(lines_is_abandoned(&volume, lines[_i].state_ms, lines[_i].taker_seq) ==
+                      lines[_i].is_abandoned,
+                  "%s", lines[_i].why);
 }
 
 TEST(no_round_runs_while_a_volume_returns)

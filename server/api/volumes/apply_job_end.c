@@ -113,9 +113,10 @@ int job_switch(struct apply *a, Volume__Volume *volume, const struct sites *site
 {
     const struct site *newest = sites_newest(sites);
     Volume__Copy *target = sites_find(sites, volume->job->target_seq)->copy;
-    int r;
+    int r = standby_follow_switch(a, volume);
 
-    standby_follow_switch(a, volume);
+    if (r < 0)
+        return err_up(r);
     if (volume->job->to_pool)
         return err_up(switch_to_pool(a, volume, sites));
     r = pool_replace(a, volume, "", false);

@@ -10,6 +10,7 @@
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/job_ties.h"
 #include "server/api/volumes/standby/history.h"
+#include "server/api/volumes/standby/lines.h"
 #include "server/api/volumes/tables_write.h"
 
 static void standby_clear(Volume__Volume *volume)
@@ -200,10 +201,29 @@ int standby_forget_worker(struct apply *a, uint64_t worker_seq)
 
 /* ---- jobs */
 
+/* A backup of unknown age abandons no states, as far as anybody knows. */
+static int start_line(struct apply *a, Volume__Volume *volume)
+{
+    const Volume__Job *job = volume->job;
+    Volume__Switch line = VOLUME__SWITCH__INIT;
+    int r = 0;
+
+    line.at_ms = job->step_ms;
+    line.worker_seq = job->target_seq;
+    line.parent_ms = lines_find(volume, UINT64_MAX, 0);
+    line.state_ms = job->from_state ? job->state_ms : job->snapshot_ms;
+    if (line.state_ms == 0)
+        line.state_ms = line.at_ms;
+    else if (job_is_return(job) || !job->from_state)
+        r = history_find_line(a->txn, volume, job->target_seq, line.state_ms, &line.parent_ms);
+    lines_add(volume, &line);
+    return err_up(r);
+}
+
 /* One command starts the jobs of a group, so its volumes are a group again after each has switched.
  * After a move to the standby copy the workers swap their roles: the old one has the state that was
  * installed, and nothing has been written since. */
-void standby_follow_switch(struct apply *a, Volume__Volume *volume)
+static void reassign(struct apply *a, Volume__Volume *volume)
 {
     const Volume__Job *job = volume->job;
 
@@ -216,4 +236,12 @@ void standby_follow_switch(struct apply *a, Volume__Volume *volume)
             ->current_ms = a->now_ms;
     else
         standby_clear(volume);
+}
+
+int standby_follow_switch(struct apply *a, Volume__Volume *volume)
+{
+    const bool has_states = volume->standby || volume->job->from_state || volume->n_switches > 0;
+
+    reassign(a, volume);
+    return has_states ? err_up(start_line(a, volume)) : 0;
 }

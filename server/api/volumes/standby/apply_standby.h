@@ -15,8 +15,9 @@ int standby_apply_inventory(struct apply *a, uint64_t worker_seq,
 /* Apply the result of a round. It is ignored for volumes that have another source or target now. */
 int standby_apply_round(struct apply *a, const State__Worker *worker, Volume__RoundResult *round);
 
-/* Update the Standby of a volume whose job is switching to the new copy. The caller writes it. */
-void standby_follow_switch(struct apply *a, Volume__Volume *volume);
+/* Update the Standby and the lines of a volume whose job is switching to the new copy. The caller
+ * writes it. */
+int standby_follow_switch(struct apply *a, Volume__Volume *volume);
 
 /* Delete the Store and the Histories of a worker that has left. */
 int standby_forget_worker(struct apply *a, uint64_t worker_seq);

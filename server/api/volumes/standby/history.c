@@ -4,6 +4,7 @@
 
 #include "proto/limits/volumes.h"
 #include "proto/operator_volumes.pb-c.h"
+#include "server/api/volumes/standby/lines.h"
 #include "server/model/task/volume_name.h"
 #include "storage/record.h"
 
@@ -125,6 +126,26 @@ int history_find(struct txn *txn, const Volume__Volume *volume, uint64_t worker_
     return err_up(r);
 }
 
+static uint64_t taker_of(const Volume__History *history, size_t index, uint64_t worker_seq)
+{
+    return history->own_states >> index & 1 ? worker_seq : 0;
+}
+
+int history_find_line(struct txn *txn, const Volume__Volume *volume, uint64_t worker_seq,
+                      uint64_t state_ms, uint64_t *out_line_ms)
+{
+    scope(message_free) ProtobufCMessage *record = NULL;
+    int r = table_get(txn, &volume_history_table, history_key(worker_seq, volume->name), &record);
+    const Volume__History *history = (const Volume__History *)record;
+    uint64_t taker_seq = 0;
+
+    for (size_t i = 0; history && i < history->n_states_ms; i++)
+        if (history->states_ms[i] == state_ms)
+            taker_seq = taker_of(history, i, worker_seq);
+    *out_line_ms = lines_find(volume, state_ms, taker_seq);
+    return r < 0 ? err_up(r) : 0;
+}
+
 /* ---- ListVolumeStates */
 
 const struct field_rule volume_states_rules[] = {
@@ -157,8 +178,13 @@ static int add_history(struct render *render, const State__Worker *worker,
     out->cluster = mem_string(cluster->name);
     out->worker = mem_string(worker->name);
     SET(out, is_deleted, !volume);
-    for (size_t i = 0; i < history->n_states_ms; i++)
-        ADD(out, times, (int64_t)history->states_ms[i]);
+    for (size_t i = 0; i < history->n_states_ms; i++) {
+        const uint64_t state_ms = history->states_ms[i];
+
+        ADD(out, times, (int64_t)state_ms);
+        if (volume && lines_is_abandoned(volume, state_ms, taker_of(history, i, worker->seq)))
+            ADD(out, abandoned_times, (int64_t)state_ms);
+    }
     return 0;
 }
 

@@ -30,5 +30,9 @@ struct found_state {
 int history_find(struct txn *txn, const Volume__Volume *volume, uint64_t worker_seq,
                  uint64_t time_ms, struct found_state *out);
 
+/* Get the line (lines.h) of a state that the worker has. */
+int history_find_line(struct txn *txn, const Volume__Volume *volume, uint64_t worker_seq,
+                      uint64_t state_ms, uint64_t *out_line_ms);
+
 extern const struct field_rule volume_states_rules[];
 int render_list_volume_states(struct render *render);

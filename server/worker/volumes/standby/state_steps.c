@@ -63,10 +63,7 @@ char *state_step_send(const struct step *step, uint64_t *out_state_ms)
 /* Return whether this is only the last data of a copy that the worker had to give up. */
 static bool is_set_aside(const char *dir, const char *name, const struct retained_state *state)
 {
-    scope(text_free) char *path = state_path(dir, name, state->ms);
-    struct state_info info;
-
-    return state->kept_ms && !state->is_shared && state_read_info(path, &info) && !info.is_received;
+    return state->kept_ms && !state->is_shared && !state_is_received(dir, name, state->ms);
 }
 
 static char *find_state(const struct step *step, uint64_t *out_ms)

@@ -94,6 +94,14 @@ bool state_read_info(const char *path, struct state_info *out)
     return true;
 }
 
+bool state_is_received(const char *dir, const char *name, uint64_t ms)
+{
+    scope(text_free) char *path = state_path(dir, name, ms);
+    struct state_info info;
+
+    return state_read_info(path, &info) && info.is_received;
+}
+
 /* A snapshot is the last change of its transaction. */
 bool state_is_current(const char *dir, const char *name, uint64_t ms, const char *live_path)
 {

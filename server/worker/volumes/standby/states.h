@@ -43,6 +43,9 @@ struct state_info {
 /* Read about a state or a live volume. Return false if there is none at `path`. */
 bool state_read_info(const char *path, struct state_info *out);
 
+/* Return whether the state exists, and another worker has sent it. */
+bool state_is_received(const char *dir, const char *name, uint64_t ms);
+
 /* Return whether the volume still is as in this state. Changes count once they are flushed. */
 bool state_is_current(const char *dir, const char *name, uint64_t ms, const char *live_path);
 

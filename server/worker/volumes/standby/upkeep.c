@@ -49,11 +49,9 @@ static const Volume__StandbyOrder *order_of(const Volume__StandbyPlan *plan, con
 static bool has_received_state(const char *dir, const struct history *history)
 {
     const struct states *states = &history->states;
-    scope(text_free) char *path =
-        state_path(dir, history->name, states->count ? states->items[states->count - 1].ms : 0);
-    struct state_info info;
 
-    return state_read_info(path, &info) && info.is_received;
+    return states->count > 0 &&
+           state_is_received(dir, history->name, states->items[states->count - 1].ms);
 }
 
 static void prune(const char *dir, struct history *history)
@@ -144,7 +142,7 @@ static bool is_listed(const struct retained_state *state)
 
 /* Return NULL if there are no states. A history that lists none shows that a standby copy is still
  * there. The caller frees the result. */
-static Volume__History *describe(const struct history *history)
+static Volume__History *describe(const char *dir, const struct history *history)
 {
     const struct states *states = &history->states;
     size_t first = states->count, count = 0;
@@ -157,13 +155,17 @@ static Volume__History *describe(const struct history *history)
     out = (Volume__History *)message_new(&volume__history__descriptor);
     out->volume = mem_string(history->name);
     out->states_ms = mem_new_array(uint64_t, count + 1);
-    for (size_t i = first; i < states->count; i++)
-        if (is_listed(&states->items[i]))
-            out->states_ms[out->n_states_ms++] = states->items[i].ms;
+    for (size_t i = first; i < states->count; i++) {
+        if (!is_listed(&states->items[i]))
+            continue;
+        if (!state_is_received(dir, history->name, states->items[i].ms))
+            out->own_states |= UINT64_C(1) << out->n_states_ms;
+        out->states_ms[out->n_states_ms++] = states->items[i].ms;
+    }
     return out;
 }
 
-static void report(const struct histories *all, int fd)
+static void report(const char *dir, const struct histories *all, int fd)
 {
     scope(message_free) ProtobufCMessage *message = message_new(&volume__inventory__descriptor);
     Volume__Inventory *inventory = (Volume__Inventory *)message;
@@ -171,7 +173,7 @@ static void report(const struct histories *all, int fd)
 
     inventory->histories = mem_new_array(Volume__History *, all->count + 1);
     for (size_t i = 0; i < all->count && inventory->n_histories < LIMIT_WORKER_VOLUMES; i++)
-        if ((inventory->histories[inventory->n_histories] = describe(&all->items[i])))
+        if ((inventory->histories[inventory->n_histories] = describe(dir, &all->items[i])))
             inventory->n_histories++;
     news.inventory = inventory;
     (void)framed_write(fd, &news.base);
@@ -270,7 +272,7 @@ void upkeep_run(const Volume__StandbyPlan *plan, int fd)
     struct histories all = {0};
 
     if (!problem && tidy_all(plan, &all))
-        report(&all, fd);
+        report(plan->dir, &all, fd);
     if (exists && !problem) {
         reading_sweep(plan->dir);
         make_space(plan->dir, &all);
