@@ -58,7 +58,7 @@ static char *confine(const char *dir, const char *name, const char *jail)
 
 /* ---- space */
 
-char *receiver_check_space(const char *dir, uint64_t headroom_bytes)
+static char *check_space(const char *dir, uint64_t headroom_bytes)
 {
     return snapshot_store_free_bytes(dir) < headroom_bytes ? mem_string(strerror(ENOSPC)) : NULL;
 }
@@ -112,31 +112,31 @@ static char *feed(struct link *link, const struct btrfs_process *process, const 
             continue;
         problem = states_flush(dir);
         if (!problem)
-            problem = receiver_check_space(dir, headroom_bytes);
+            problem = check_space(dir, headroom_bytes);
         unmeasured = 0;
         stride = stride_bytes(dir, headroom_bytes);
     }
     return problem;
 }
 
-static char *receive_in(struct link *link, const char *dir, const char *jail,
-                        uint64_t headroom_bytes, bool *out_has_refused)
+static char *receive_in(struct link *link, const struct receipt *receipt, bool *out_has_refused)
 {
+    const char *jail = receipt->jail;
     const char *const argv[] = {"btrfs", "-q", "receive", "--chroot", "-m", jail, jail, NULL};
     struct btrfs_process process;
     char *problem = btrfs_process_start(argv, STDIN_FILENO, &process);
 
     if (problem)
         return problem;
-    problem = feed(link, &process, dir, headroom_bytes);
+    problem = feed(link, &process, receipt->dir, receipt->headroom_bytes);
     return btrfs_process_finish(&process, problem, out_has_refused);
 }
 
 /* A read-only subvolume cannot be moved to another directory, but its snapshot has the same id. */
-static char *adopt(const struct round_draft *draft, const char *name, const char *jail)
+static char *adopt(const struct receipt *receipt)
 {
-    scope(text_free) char *received = mem_format("%s/%" PRIu64, jail, draft->ms);
-    scope(text_free) char *path = state_path(draft->dir, name, draft->ms);
+    scope(text_free) char *received = mem_format("%s/%" PRIu64, receipt->jail, receipt->ms);
+    scope(text_free) char *path = state_path(receipt->dir, receipt->name, receipt->ms);
     struct state_info info;
     struct stat st;
     int r;
@@ -151,17 +151,17 @@ static char *adopt(const struct round_draft *draft, const char *name, const char
 }
 
 /* syncfs() reports the failed writes since its descriptor was opened. */
-char *receiver_run(struct link *link, const struct round_draft *draft, const char *name,
-                   uint64_t headroom_bytes, bool *out_has_refused)
+char *receiver_run(struct link *link, const struct receipt *receipt, bool *out_has_refused)
 {
-    scope(text_free) char *jail = draft_path(draft, name);
-    scope(file_close) int fd = open(jail, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    char *problem = confine(draft->dir, name, jail);
+    scope(file_close) int fd = open(receipt->jail, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    char *problem = check_space(receipt->dir, receipt->headroom_bytes);
 
     if (!problem)
-        problem = receive_in(link, draft->dir, jail, headroom_bytes, out_has_refused);
-    (void)umount2(jail, MNT_DETACH);
+        problem = confine(receipt->dir, receipt->name, receipt->jail);
+    if (!problem)
+        problem = receive_in(link, receipt, out_has_refused);
+    (void)umount2(receipt->jail, MNT_DETACH);
     if (!problem && syncfs(fd) < 0)
         problem = mem_format("cannot write to its disk: %s", strerror(errno));
-    return problem ? problem : adopt(draft, name, jail);
+    return problem ? problem : adopt(receipt);
 }

@@ -4,14 +4,18 @@
  */
 #pragma once
 
-#include "server/worker/volumes/standby/draft.h"
+#include "server/worker/volumes/standby/states.h"
 
 struct link;
 
-/* Receive the draft's state of one volume. Call in a private mount namespace. It fails before less
- * than `headroom_bytes` are free. *out_has_refused is as in btrfs_process_finish(). */
-char *receiver_run(struct link *link, const struct round_draft *draft, const char *name,
-                   uint64_t headroom_bytes, bool *out_has_refused);
+/* Everything is borrowed. */
+struct receipt {
+    const char *dir, *name;
+    uint64_t ms;
+    const char *jail;        /* An empty directory in the store. The caller removes what is left. */
+    uint64_t headroom_bytes; /* It fails before less is free. */
+};
 
-/* Fail with the text of ENOSPC if less than `headroom_bytes` are free. */
-char *receiver_check_space(const char *dir, uint64_t headroom_bytes);
+/* Receive one state. Call in a private mount namespace. *out_has_refused is as in
+ * btrfs_process_finish(). */
+char *receiver_run(struct link *link, const struct receipt *receipt, bool *out_has_refused);

@@ -6,6 +6,7 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/worker/volumes/file_systems.h"
+#include "server/worker/volumes/standby/draft.h"
 #include "server/worker/volumes/standby/exchange.h"
 #include "server/worker/volumes/standby/framed.h"
 #include "server/worker/volumes/standby/receiver.h"
@@ -127,11 +128,11 @@ static char *receive_states(struct link *link, const struct round_draft *draft,
     bool has_refused = false;
 
     for (size_t i = 0; !problem && i < draft->count; i++) {
+        scope(text_free) char *jail = draft_path(draft, draft->names[i]);
         uint64_t headroom = states_headroom_bytes(draft->dir) * (start->parents_ms[i] ? 1 : 2);
+        const struct receipt receipt = {draft->dir, draft->names[i], draft->ms, jail, headroom};
 
-        problem = receiver_check_space(draft->dir, headroom);
-        if (!problem)
-            problem = receiver_run(link, draft, draft->names[i], headroom, &has_refused);
+        problem = receiver_run(link, &receipt, &has_refused);
     }
     answer->is_stream_refused = has_refused;
     return problem;
