@@ -42,6 +42,11 @@ def last_number(path):
         return db.execute("select max(n) from numbers").fetchone()[0]
 
 
+def states_on(writer, worker, index=0):
+    listed = json.loads(writer.cais("volumes", "history", writer.volumes[index], "--json")).get("states", [])
+    return [at for kept in listed if kept["worker"] == worker for at in kept["times"]]
+
+
 def abandoned_states(writer):
     """Return whether each state of the writer's first volume is abandoned."""
     return {line.split()[0]: line.endswith("yes") for line in writer.cais("volumes", "history", writer.volumes[0]).splitlines() if line[0].isdigit()}
@@ -77,12 +82,11 @@ def test_a_service_waits_for_its_dead_machine_until_the_command_that_it_shows(la
     writer.wait_copied()
     assert writer.copies()[worker] == "superseded" and writer.standby() != worker
 
-    def last_on_old_machine(volume):
-        return max((at for kept in json.loads(writer.cais("volumes", "history", volume, "--json")).get("states", [])
-                    if kept["worker"] == worker for at in kept["times"]), default=0)
+    def last_on_old_machine(index):
+        return max(states_on(writer, worker, index), default=0)
 
-    last = wait_until("the old machine lists its last writes", lambda: (at := last_on_old_machine("asked-log")) > acknowledged[-2].time - 0.05 and
-                      at == last_on_old_machine("asked-data") and at)
+    last = wait_until("the old machine lists its last writes", lambda: (at := last_on_old_machine(1)) > acknowledged[-2].time - 0.05 and
+                      at == last_on_old_machine(0) and at)
     assert last < next(line.time for line in writer.lines()[len(acknowledged):] if line.kind == "opened")
     abandoned = abandoned_states(writer)
     assert abandoned[time_text(last)] and not abandoned[min(abandoned)]
@@ -98,12 +102,14 @@ def test_the_services_own_advice_and_a_replacement_of_the_machine_continue_from_
     lab.up(*LAB)
     writer = Writer(lab, "replaced")
     writer.wait_copied()
+    first = wait_until("the standby copy lists a state", lambda: min(states_on(writer, writer.standby()), default=None))
     worker = writer.cut_power()
     terminal = advice.Terminal(lab.directory)
     terminal.watch("services show replaced")
     terminal.follow("writes, run `cais volumes restore %s`.")
     writer.wait_moved(worker)
     writer.wait_copied()
+    wait_until("the new standby copy has the earlier states", lambda: first in states_on(writer, writer.standby()))
     worker = writer.cut_power()
     assert "continues from its standby copy" in writer.cais("machines", "replace", worker)
     writer.wait_moved(worker)

@@ -14,6 +14,7 @@
 #include "server/system/program.h"
 #include "server/worker/volumes/file_systems.h"
 #include "server/worker/volumes/jobs/move/link.h"
+#include "server/worker/volumes/standby/backfill.h"
 #include "server/worker/volumes/standby/capture.h"
 #include "server/worker/volumes/standby/draft.h"
 #include "server/worker/volumes/standby/framed.h"
@@ -447,4 +448,82 @@ TEST(a_full_disk_costs_optional_states_but_not_the_standby_copy)
     ck_assert_uint_eq(states_newest(b->dir, "data"), ms);
     ck_assert_uint_ne(kept_ms, ms);
     shell("test $(ls b/store/states/data | wc -l) = 1");
+}
+
+/* ---- earlier states */
+
+/* Change "data" on `a`, and return a state of it from so many hours ago. */
+static uint64_t take_earlier(const char *command, uint64_t hours)
+{
+    const uint64_t ms = clock_wall_ms() - hours * RETENTION_HOUR_MS;
+
+    shell(command);
+    ck_assert_pstr_eq(state_take(a->dir, "data", ms, "a/volumes/data"), NULL);
+    return ms;
+}
+
+/* Return the problem, which the caller frees. */
+static char *backfill(void)
+{
+    pid_t pid = start_target(a, b);
+    uint64_t before = loopback_bytes();
+    char *problem = backfill_send(&a->plan, &a->order);
+
+    traffic_bytes = loopback_bytes() - before;
+    stop_target(pid);
+    return problem;
+}
+
+TEST(a_new_standby_copy_gets_the_earlier_states_as_differences_and_keeps_them)
+{
+    scope(states_unlock) struct state_locks source = {0}, target = {0};
+    uint64_t kept_ms = take_earlier("echo 1 >a/volumes/data/small", 100), ms;
+
+    ck_assert_pstr_eq(state_keep_since(a->dir, "data", kept_ms, kept_ms), NULL);
+    take_earlier("echo 2 >a/volumes/data/small", 5);
+    take_earlier("mv a/volumes/data/small a/volumes/data/other", 3);
+    ms = copy();
+    ck_assert_pstr_eq(states_lock(a->dir, names, 2, 0, &source), NULL); /* As a round would. */
+    ck_assert_pstr_eq(states_lock(b->dir, names, 2, 0, &target), NULL);
+    ck_assert_pstr_eq(backfill(), NULL);
+    ck_assert_uint_lt(traffic_bytes, LARGE_BYTES / 10);
+    states_prune(b->dir, "data");
+    shell("test $(ls b/store/states/data | wc -l) = 4 && diff -r a/store/states b/store/states");
+    ck_assert_uint_eq(fail_over(b, 1, "data"), ms);
+}
+
+TEST(earlier_states_leave_space_and_go_on_when_there_is_more)
+{
+    scope(text_free) char *problem = NULL;
+    uint64_t old_ms = take_earlier("head -c 12M /dev/urandom >a/volumes/data/old", 5);
+    uint64_t new_ms = take_earlier("rm a/volumes/data/old", 3);
+
+    copy();
+    shell("fallocate -l $(($(stat -fc '%a * %S' b) - 32000000)) b/filler; sync -f b");
+    problem = backfill();
+    ck_assert_ptr_nonnull(strstr(problem, "almost full"));
+    ck_assert(state_is_received(b->dir, "data", new_ms));
+    ck_assert(!state_is_received(b->dir, "data", old_ms));
+    shell("test -z \"$(ls b/store/backfill)\" && rm b/filler && sync -f b");
+    ck_assert_pstr_eq(backfill(), NULL);
+    ck_assert(state_is_received(b->dir, "data", old_ms));
+}
+
+TEST(a_state_of_one_volume_never_becomes_the_standby_copy)
+{
+    uint64_t ms = copy();
+
+    ck_assert_pstr_eq(state_take(a->dir, "data", ms + 1, "a/volumes/data"), NULL);
+    ck_assert_pstr_eq(state_keep(a->dir, "data", ms + 1), NULL);
+    ck_assert_pstr_eq(backfill(), NULL);
+    ck_assert_uint_eq(states_newest(b->dir, "data"), ms);
+}
+
+TEST(an_interrupted_backfill_leaves_nothing)
+{
+    copy();
+    shell("mkdir -p b/store/backfill/1 && btrfs -q subvolume snapshot -r b/store/states/log/* "
+          "b/store/backfill/1/2");
+    tidy_and_count_histories(b);
+    shell("test -z \"$(ls b/store/backfill)\"");
 }

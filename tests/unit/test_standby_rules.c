@@ -208,3 +208,24 @@ TEST(a_check_does_not_overrule_a_later_round)
     ck_assert(!pace_accepts_check(&pace, &succeeded, 999));
     ck_assert(pace_accepts_check(&pace, &succeeded, 2000));
 }
+
+TEST(earlier_states_are_sent_when_rounds_arrive_again_and_after_a_pause_if_that_fails)
+{
+    const Volume__StandbyNews delivered = {.round = &(Volume__RoundResult){.current_ms = 1}};
+    struct pace pace;
+
+    pace_init(&pace, 0);
+    for (int i = 0; i < 2; i++) {
+        pace.is_wanted = true;
+        run_round(&pace, 10, failed, false);
+        ck_assert(!pace_wants_backfill(&pace, AT(1, 0, 0)));
+        pace_end(&pace, &delivered, 5000);
+        ck_assert(pace_wants_backfill(&pace, 5000));
+        pace_start_backfill(&pace, 5000);
+        pace_end(&pace, &delivered, 6000);
+        ck_assert(!pace_wants_backfill(&pace, AT(0, 0, 59)));
+    }
+    pace_fail_backfill(&pace, 0, AT(0, 0, 1));
+    ck_assert(!pace_wants_backfill(&pace, AT(0, 0, 10)));
+    ck_assert(pace_wants_backfill(&pace, AT(0, 0, 11)));
+}

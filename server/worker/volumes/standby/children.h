@@ -10,7 +10,14 @@
 #include "server/base/list.h"
 #include "server/net/grpc/frame.h"
 
-enum child_kind { CHILD_ROUND, CHILD_SCAN, CHILD_CHECK, CHILD_UPKEEP, CHILD_CONNECTION };
+enum child_kind {
+    CHILD_ROUND,
+    CHILD_BACKFILL,
+    CHILD_SCAN,
+    CHILD_CHECK,
+    CHILD_UPKEEP,
+    CHILD_CONNECTION
+};
 
 struct child {
     struct list link;

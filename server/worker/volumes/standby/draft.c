@@ -10,7 +10,6 @@
 
 #include "server/base/mem.h"
 #include "server/base/number.h"
-#include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/store/subvolume.h"
 #include "storage/files/directory.h"
@@ -94,18 +93,6 @@ int draft_hide(const char *dir, const char *name, struct states *states)
     return r;
 }
 
-static void remove_part(const char *path)
-{
-    scope(directory_close) DIR *entries = opendir(path);
-
-    for (const char *entry; (entry = directory_read(entries, NULL));) {
-        scope(text_free) char *inner = mem_format("%s/%s", path, entry);
-
-        (void)subvolume_delete(inner);
-    }
-    (void)tree_remove(path);
-}
-
 void draft_undo(const char *dir, const char *name)
 {
     scope(text_free) char *path = mem_format(DRAFTS, dir);
@@ -118,7 +105,7 @@ void draft_undo(const char *dir, const char *name)
 
         if (access(part, F_OK) < 0 || (ms > 0 && !state_delete(dir, name, ms)))
             continue;
-        remove_part(part);
+        subvolume_delete_all(part);
         (void)rmdir(root);
     }
 }

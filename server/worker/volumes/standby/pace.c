@@ -11,6 +11,8 @@ enum {
     EARLY_MS = 60000,
     FULL_PAUSE_FACTOR = 10,
     MAX_PAUSE_MS = 600000,
+    BACKFILL_MS = 3600000,
+    BACKFILL_RETRY_MS = 60000,
 };
 
 void pace_init(struct pace *pace, uint64_t now_ms)
@@ -41,6 +43,9 @@ bool pace_end(struct pace *pace, const Volume__StandbyNews *news, uint64_t now_m
     uint64_t took_ms = now_ms - pace->started_ms;
     bool is_full = news->round->is_target_full, is_quiet;
 
+    if (!pace->is_delivered)
+        pace->backfill_ms = now_ms;
+    pace->is_delivered = news->round->current_ms != 0;
     pace->is_running = false;
     pace->is_wanted |= news->wants_round;
     pace->failure_count = news->wants_round ? pace->failure_count + 1 : 0;
@@ -63,4 +68,20 @@ bool pace_accepts_check(const struct pace *pace, const Volume__StandbyNews *news
 {
     return !pace->is_running && pace->started_ms < started_ms &&
            !is_premature(pace, news, started_ms);
+}
+
+bool pace_wants_backfill(const struct pace *pace, uint64_t now_ms)
+{
+    return pace->is_delivered && now_ms >= pace->backfill_ms;
+}
+
+void pace_start_backfill(struct pace *pace, uint64_t now_ms)
+{
+    pace->backfill_ms = now_ms + BACKFILL_MS;
+}
+
+/* A state that does not fit is not sent all the time. */
+void pace_fail_backfill(struct pace *pace, uint64_t started_ms, uint64_t now_ms)
+{
+    pace->backfill_ms = now_ms + MAX(BACKFILL_RETRY_MS, (now_ms - started_ms) * FULL_PAUSE_FACTOR);
 }

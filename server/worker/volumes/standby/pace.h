@@ -1,6 +1,6 @@
 /*
- * Decides when a source's group gets its next round, and which failures are reported. Times are
- * monotonic.
+ * Decides when a source's group gets its next round or backfill, and which failures are reported.
+ * Times are monotonic.
  */
 #pragma once
 
@@ -15,6 +15,8 @@ struct pace {
     uint64_t earliest_ms; /* For the next round. */
     bool is_wanted, is_running;
     unsigned failure_count; /* In a row. */
+    bool is_delivered;      /* The last round has reached the target. */
+    uint64_t backfill_ms;   /* For the next backfill. */
 };
 
 /* A new order gets a round at once. */
@@ -31,3 +33,10 @@ bool pace_end(struct pace *pace, const Volume__StandbyNews *news, uint64_t now_m
 /* Return whether to report the result of a check that started at `started_ms`. */
 bool pace_accepts_check(const struct pace *pace, const Volume__StandbyNews *news,
                         uint64_t started_ms);
+
+/* Return whether to send earlier states now. That is due when rounds have started to reach the
+ * target, or do so again, and each hour. */
+bool pace_wants_backfill(const struct pace *pace, uint64_t now_ms);
+
+void pace_start_backfill(struct pace *pace, uint64_t now_ms);
+void pace_fail_backfill(struct pace *pace, uint64_t started_ms, uint64_t now_ms);

@@ -28,6 +28,12 @@ struct retained_state {
     enum retention_reason reason;
 };
 
+/* Return whether a judged state is one that users can return to. */
+static inline bool retention_is_listed(const struct retained_state *state)
+{
+    return state->reason == RETAIN_PERIODIC || state->reason == RETAIN_KEPT;
+}
+
 /* Set the `reason` of states in ascending order. `unordered_ms` is when the last order for the
  * volume ended, or 0 if it has one. */
 void retention_judge(struct retained_state *states, size_t count, uint64_t unordered_ms,

@@ -14,6 +14,7 @@
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/volumes/jobs/move/link.h"
+#include "server/worker/volumes/standby/backfill.h"
 #include "server/worker/volumes/standby/children.h"
 #include "server/worker/volumes/standby/framed.h"
 #include "server/worker/volumes/standby/freeze.h"
@@ -85,6 +86,18 @@ static bool has_orders(const Volume__StandbyPlan *plan, bool is_source)
 
 /* ---- starting children */
 
+static void run_backfill(const Volume__StandbyPlan *plan, const Volume__StandbyOrder *order, int fd)
+{
+    Volume__StandbyNews news = VOLUME__STANDBY_NEWS__INIT;
+    scope(text_free) char *problem = backfill_send(plan, order);
+
+    if (!problem)
+        return;
+    log_warning("volume.backfill_failed volume=%s error=\"%s\"", order->volumes[0], problem);
+    news.group = order->group;
+    (void)framed_write(fd, &news.base);
+}
+
 /* `socket` is that of a connection. */
 static bool start(struct service *service, enum child_kind kind, const Volume__StandbyOrder *order,
                   int socket)
@@ -96,6 +109,8 @@ static bool start(struct service *service, enum child_kind kind, const Volume__S
         return child != NULL;
     if (kind == CHILD_ROUND)
         (void)framed_write(child->fd, &source_round(service->plan, order, ROUND_STANDING)->base);
+    else if (kind == CHILD_BACKFILL)
+        run_backfill(service->plan, order, child->fd);
     else if (kind == CHILD_SCAN)
         source_scan(service->plan, child->fd);
     else if (kind == CHILD_CHECK)
@@ -161,6 +176,19 @@ static void start_checks(struct service *service)
     }
 }
 
+/* Each target gets one at a time. */
+static void start_backfills(struct service *service, uint64_t now_ms)
+{
+    for (size_t i = 0; i < service->plan->n_orders; i++) {
+        const Volume__StandbyOrder *order = service->plan->orders[i];
+
+        if (pace_wants_backfill(&service->paces[i], now_ms) &&
+            count_children(service, CHILD_BACKFILL, order->peer_address, 0) == 0 &&
+            start(service, CHILD_BACKFILL, order, -1))
+            pace_start_backfill(&service->paces[i], now_ms);
+    }
+}
+
 static void listen_if_needed(struct service *service)
 {
     Volume__StepStart own = VOLUME__STEP_START__INIT;
@@ -203,6 +231,7 @@ static uint64_t start_all(struct service *service)
         start(service, CHILD_UPKEEP, NULL, -1);
     }
     due_ms = start_rounds(service, now_ms);
+    start_backfills(service, now_ms);
     return MIN(due_ms, service->scan_ms);
 }
 
@@ -234,6 +263,8 @@ static void handle_news(struct service *service, struct child *child,
         child_kill(child); /* It has nothing left to do. */
     } else if (index == SIZE_MAX) {
         return;
+    } else if (child->kind == CHILD_BACKFILL) {
+        pace_fail_backfill(&service->paces[index], child->started_ms, clock_steady_ms());
     } else if (news->is_receiving) {
         child->order = (Volume__StandbyOrder *)message_copy(&service->plan->orders[index]->base);
     } else if (news->wants_round) {

@@ -126,8 +126,13 @@ char *state_take(const char *dir, const char *name, uint64_t ms, const char *liv
 
 char *state_keep(const char *dir, const char *name, uint64_t ms)
 {
+    return state_keep_since(dir, name, ms, clock_wall_ms());
+}
+
+char *state_keep_since(const char *dir, const char *name, uint64_t ms, uint64_t since_ms)
+{
     scope(text_free) char *mark = mem_format(MARK_KEPT, ms), *marks = mem_format(MARKS, dir, name);
-    int r = states_set_mark(dir, name, mark, clock_wall_ms());
+    int r = states_set_mark(dir, name, mark, since_ms);
 
     if (r == 0)
         r = directory_sync(marks);

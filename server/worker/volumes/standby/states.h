@@ -52,8 +52,9 @@ bool state_is_current(const char *dir, const char *name, uint64_t ms, const char
 /* Take a state of the volume. */
 char *state_take(const char *dir, const char *name, uint64_t ms, const char *live_path);
 
-/* Set the state aside for a week from now. */
+/* Set the state aside for a week from now, or from another time. */
 char *state_keep(const char *dir, const char *name, uint64_t ms);
+char *state_keep_since(const char *dir, const char *name, uint64_t ms, uint64_t since_ms);
 
 /* Delete a state and its mark. Call with the volume's lock. Returns whether it is gone. */
 bool state_delete(const char *dir, const char *name, uint64_t ms);

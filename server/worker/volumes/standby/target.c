@@ -6,6 +6,7 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/worker/volumes/file_systems.h"
+#include "server/worker/volumes/standby/backfill_target.h"
 #include "server/worker/volumes/standby/draft.h"
 #include "server/worker/volumes/standby/exchange.h"
 #include "server/worker/volumes/standby/framed.h"
@@ -183,6 +184,28 @@ static void serve_round(const char *dir, struct link *link, const Volume__RoundO
         states_prune(dir, offer->volumes[i]);
 }
 
+/* ---- an earlier state */
+
+static void serve_backfill(const char *dir, struct link *link, const Volume__RoundOffer *offer)
+{
+    const Volume__HeldState *wanted = backfill_choose(dir, offer);
+    scope(message_free) ProtobufCMessage *start = NULL;
+    Volume__RoundAnswer *answer = answer_new();
+    bool has_refused = false;
+    char *problem;
+
+    answer->wanted_ms = wanted ? wanted->ms : 0;
+    if (!conclude(link, answer, describe(dir, offer, answer)) || !wanted)
+        return;
+    free(exchange_receive(link, EXCHANGE_ANSWER_MS, &volume__round_start__descriptor, &start));
+    if (!start)
+        return;
+    problem = backfill_receive(link, dir, offer->volumes[0], wanted, &has_refused);
+    answer = answer_new();
+    answer->is_stream_refused = has_refused;
+    conclude(link, answer, problem);
+}
+
 /* ---- a connection */
 
 /* Return whether another offer may follow. */
@@ -202,7 +225,7 @@ static bool serve_offer(const Volume__StandbyPlan *plan, struct link *link,
     news.group = order->group;
     news.is_receiving = true;
     if (framed_write(news_fd, &news.base) == 0)
-        serve_round(plan->dir, link, offer);
+        (offer->n_earlier > 0 ? serve_backfill : serve_round)(plan->dir, link, offer);
     return false;
 }
 

@@ -11,6 +11,7 @@
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/system/program.h"
+#include "server/worker/volumes/standby/backfill_target.h"
 #include "server/worker/volumes/standby/budget.h"
 #include "server/worker/volumes/standby/framed.h"
 #include "server/worker/volumes/standby/last_state.h"
@@ -135,11 +136,6 @@ static bool tidy_all(const Volume__StandbyPlan *plan, struct histories *all)
 
 /* ---- the report */
 
-static bool is_listed(const struct retained_state *state)
-{
-    return state->reason == RETAIN_PERIODIC || state->reason == RETAIN_KEPT;
-}
-
 /* Return NULL if there are no states. A history that lists none shows that a standby copy is still
  * there. The caller frees the result. */
 static Volume__History *describe(const char *dir, const struct history *history)
@@ -149,14 +145,14 @@ static Volume__History *describe(const char *dir, const struct history *history)
     Volume__History *out;
 
     while (first > 0 && count < LIMIT_HISTORY_STATES)
-        count += is_listed(&states->items[--first]);
+        count += retention_is_listed(&states->items[--first]);
     if (states->count == 0)
         return NULL;
     out = (Volume__History *)message_new(&volume__history__descriptor);
     out->volume = mem_string(history->name);
     out->states_ms = mem_new_array(uint64_t, count + 1);
     for (size_t i = first; i < states->count; i++) {
-        if (!is_listed(&states->items[i]))
+        if (!retention_is_listed(&states->items[i]))
             continue;
         if (!state_is_received(dir, history->name, states->items[i].ms))
             out->own_states |= UINT64_C(1) << out->n_states_ms;
@@ -275,6 +271,7 @@ void upkeep_run(const Volume__StandbyPlan *plan, int fd)
         report(plan->dir, &all, fd);
     if (exists && !problem) {
         reading_sweep(plan->dir);
+        backfill_sweep(plan->dir);
         make_space(plan->dir, &all);
     }
     for (size_t i = 0; i < all.count; i++) {

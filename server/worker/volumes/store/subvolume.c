@@ -11,6 +11,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/worker/runtime/tree.h"
+#include "storage/files/directory.h"
 #include "storage/files/file.h"
 
 /* Send `request` to the parent of `path`, with the last component as the name. */
@@ -45,6 +46,18 @@ int subvolume_delete(const char *path)
     int r = call_parent(path, BTRFS_IOC_SNAP_DESTROY_V2, 0, 0);
 
     return r == -ENOTEMPTY ? err_up(tree_remove(path)) : err_new(r);
+}
+
+void subvolume_delete_all(const char *path)
+{
+    scope(directory_close) DIR *entries = opendir(path);
+
+    for (const char *entry; (entry = directory_read(entries, NULL));) {
+        scope(text_free) char *inner = mem_format("%s/%s", path, entry);
+
+        (void)subvolume_delete(inner);
+    }
+    (void)tree_remove(path);
 }
 
 int subvolume_commit(const char *path)
