@@ -115,6 +115,28 @@ def test_the_services_own_advice_and_a_replacement_of_the_machine_continue_from_
     writer.wait_moved(worker)
 
 
+@pytest.mark.slow
+def test_with_two_workers_the_one_that_returns_keeps_the_standby_copy_and_its_newer_data(fresh_lab):
+    lab = fresh_lab
+    lab.up("--workers", "2", "--runtime", "runc")
+    writer = Writer(lab, "two")
+    writer.wait_copied()
+    worker = writer.cut_power()
+    acknowledged = writer.lines()[-1].number
+    writer.cais("volumes", "restore", "two-data")
+    writer.wait_moved(worker)
+    wait_all_back(lab)
+    writer.wait_copied()
+    assert (writer.standby(), writer.copies()[worker]) == (worker, "superseded")
+    writer.drain()
+    assert writer.worker() == worker and writer.starts()[-1][0] == 0
+    aside = writer.show()["lastJob"]["asideName"]
+    wait_until("the old data is listed", lambda: aside in writer.cais("volumes", "list"))
+    assert acknowledged <= last_number(lab.directory / worker / "volumes" / aside) <= acknowledged + 1
+    assert "is deleted" in writer.cais("volumes", "remove", aside, "--yes")
+    writer.wait_copied()
+
+
 def test_with_the_tag_a_writer_that_is_cut_off_ends_before_its_successor_starts(lab, writers):
     writer = writers("automatic", failover_after="8")
     writer.wait_copied()

@@ -4,10 +4,11 @@
  * the volume with its DB instance, or an operator one whose name starts with "scratch-".
  *
  * Only FACT_FAILOVER_VOLUME may fail over, which starts a new line of versions. The newest version
- * of the old line is never deleted.
+ * of the old line is never deleted, but may become a volume of its own.
  */
 #include <string.h>
 
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "tests/sim/check_internal.h"
 
@@ -75,12 +76,27 @@ static void on_replacement(struct held *h, const struct fact *fact, struct volum
                    fact->node, fact->volume.name, found);
 }
 
+/* `old_name` has no directory on the worker any more. Takes ownership of it. */
+static void on_renaming(struct held *h, const struct fact *fact, struct volume *volume,
+                        char *old_name)
+{
+    const struct fact_id name = id_of_text(old_name);
+    struct volume *old = idmap_find_or_add(&h->volumes, name);
+    uint64_t *version = idmap_find_or_add(&h->versions, id_combine(name, id_of_number(fact->node)));
+
+    old->whole -= *version == old->newest;
+    *version = 0;
+    *volume = (struct volume){.newest = fact->volume.version, .whole = 1};
+    free(old_name);
+}
+
 static void on_fact(struct checker *checker, const struct fact *fact)
 {
     struct held *h = (struct held *)checker;
     const struct fact_id name = id_of_text(fact->volume.name);
     struct volume *volume = idmap_find_or_add(&h->volumes, name);
     uint64_t *version = idmap_find_or_add(&h->versions, id_combine(name, id_of_number(fact->node)));
+    const char *mark = strstr(fact->volume.name, "superseded-");
 
     if (strcmp(fact->volume.name, FACT_LOOSE_VOLUME) == 0)
         return;
@@ -89,7 +105,10 @@ static void on_fact(struct checker *checker, const struct fact *fact)
                              text_starts_with(fact->volume.name, "scratch-");
         return;
     }
-    if (fact->volume.warned)
+    if (mark && volume->newest == 0)
+        on_renaming(h, fact, volume,
+                    mem_format("%.*s", (int)(mark - 1 - fact->volume.name), fact->volume.name));
+    else if (fact->volume.warned)
         on_failover(h, fact, volume);
     else if (fact_id_same(fact->volume.id, (struct fact_id){0}))
         on_replacement(h, fact, volume, *version);

@@ -127,6 +127,8 @@ static const char *install(struct sim_volumes *volumes, const Volume__Order *ord
         return "";
     if (directory->state_version == 0)
         return "there is no such state";
+    if (*order->aside_name && directory->version != 0)
+        sim_volumes_rename(volumes, directory, order->aside_name);
     if (directory->version != 0 && !order->in_place)
         return "the directory exists";
     directory->installed_job = order->job_id;

@@ -40,3 +40,10 @@ void sim_volumes_fail_over(struct sim_volumes *volumes, struct sim_directory *di
                     (struct fact){.kind = FACT_DIRECTORY,
                                   .volume = {directory->name, .version = version, .warned = true}});
 }
+
+void sim_volumes_rename(struct sim_volumes *volumes, struct sim_directory *directory,
+                        const char *name)
+{
+    sim_volumes_replace(volumes, sim_volumes_entry(volumes, name), directory->version);
+    directory->version = 0;
+}

@@ -48,3 +48,7 @@ void sim_volumes_replace(struct sim_volumes *volumes, struct sim_directory *dire
 /* The same for a failover, which gives up the newest writes. */
 void sim_volumes_fail_over(struct sim_volumes *volumes, struct sim_directory *directory,
                            uint64_t version);
+
+/* Give a directory a name that none has had yet. Only the new name is reported. */
+void sim_volumes_rename(struct sim_volumes *volumes, struct sim_directory *directory,
+                        const char *name);

@@ -18,6 +18,7 @@
 #include "server/worker/volumes/standby/capture.h"
 #include "server/worker/volumes/standby/draft.h"
 #include "server/worker/volumes/standby/framed.h"
+#include "server/worker/volumes/standby/last_state.h"
 #include "server/worker/volumes/standby/source.h"
 #include "server/worker/volumes/standby/state_steps.h"
 #include "server/worker/volumes/standby/target.h"
@@ -207,6 +208,7 @@ static char *install(const struct worker *worker, int job, Volume__Order order, 
     char *problem;
 
     order.from_state = true;
+    order.aside_name = order.aside_name ? order.aside_name : "";
     mkdir(job_path, 0700);
     problem = state_step_install(&step, &result);
     *out_ms = result.state_ms;
@@ -448,6 +450,50 @@ TEST(a_full_disk_costs_optional_states_but_not_the_standby_copy)
     ck_assert_uint_eq(states_newest(b->dir, "data"), ms);
     ck_assert_uint_ne(kept_ms, ms);
     shell("test $(ls b/store/states/data | wc -l) = 1");
+}
+
+/* ---- a target with a superseded copy */
+
+/* `a` has writes that `b` lacks when it takes over. Return the first state that `a` gets from it.
+ */
+static uint64_t supersede_a(void)
+{
+    copy();
+    shell("echo unsent >a/volumes/data/small; sync -f a");
+    fail_over(b, 1, "data");
+    fail_over(b, 2, "log");
+    order_group(b, a);
+    shell("echo 2 >b/volumes/data/new");
+    return copy();
+}
+
+TEST(a_superseded_copy_gets_one_last_state_named_by_its_own_writes)
+{
+    const uint64_t received_ms = supersede_a();
+
+    ck_assert_uint_lt(traffic_bytes, LARGE_BYTES / 10);
+    for (int i = 0; i < 2; i++)
+        tidy_and_count_histories(a);
+    ck_assert_pstr_eq(last_state_keep(a->dir, "data", "a/volumes/data"), NULL); /* A removal. */
+    ck_assert_uint_eq(states_newest(a->dir, "data"), received_ms);
+    shell("cd a/store/states && test \"$(cat data/*/small)\" = unsent && "
+          "test \"$(ls data)\" = \"$(ls log)\"");
+}
+
+TEST(a_failover_renames_a_superseded_copy_and_installs_what_was_received)
+{
+    const Volume__Order order = {.volume = "data", .aside_name = "data.superseded-1"};
+    const uint64_t received_ms = supersede_a();
+    uint64_t ms;
+
+    shell("echo late >>a/volumes/data/small; sync -f a");
+    tidy_and_count_histories(a);
+    ck_assert_uint_gt(states_newest(a->dir, "data"), received_ms);
+    for (int i = 0; i < 2; i++) { /* As after a crash. */
+        ck_assert_pstr_eq(install(a, 3, order, &ms), NULL);
+        ck_assert_uint_eq(ms, received_ms);
+        shell("diff -r a/volumes/data/ b/volumes/data/ && grep -q late a/volumes/data.*/small");
+    }
 }
 
 /* ---- earlier states */

@@ -1,9 +1,11 @@
 /* Test how the managers place standby copies, and move, fail over and return volumes with them. */
+#include "proto/limits/names.h"
 #include "server/api/volumes/departure.h"
 #include "server/api/volumes/standby/lines.h"
 #include "server/api/volumes/standby/standby.h"
 #include "server/api/volumes/standby/standby_target.h"
 #include "server/manager/features/volumes/standby_scan.h"
+#include "server/model/task/volume_name.h"
 #include "tests/unit/volume_job_world.h"
 
 enum { PORT = 4530, HOUR_MS = 60 * MINUTE_MS };
@@ -385,7 +387,8 @@ TEST(a_task_from_before_the_tag_is_not_taken_for_fenced)
     ck_assert_uint_eq(lead(), 0);
 }
 
-TEST(a_worker_with_newer_data_does_not_become_the_target)
+/* "data" fails over to w2, and w1 returns. */
+static void fail_over_and_return(void)
 {
     lose_worker(W1);
     call("RestoreVolume", "{'name':'data'}");
@@ -394,9 +397,64 @@ TEST(a_worker_with_newer_data_does_not_become_the_target)
     complete_step_of("data");
     rejoin(W1);
     has_store(W1, "data", 1000 * GIB, "");
+}
+
+TEST(a_worker_with_newer_data_becomes_the_target_only_if_no_other_is_as_good, .rows = 2)
+{
+    fail_over_and_return();
+    if (_i == 1)
+        drain(W3);
     lead();
-    ck_assert_uint_eq(target_of("data"), W3);
+    ck_assert_uint_eq(target_of("data"), _i == 1 ? W1 : W3);
     ck_assert_copies("w1:superseded w2:present");
+}
+
+static void make_w1_the_target(void)
+{
+    fail_over_and_return();
+    drain(W3);
+    lead();
+    run_rounds(W2, "");
+}
+
+TEST(a_move_or_a_failover_renames_the_newer_data_on_its_target, .rows = 2)
+{
+    const Volume__Order *order;
+
+    make_w1_the_target();
+    if (_i == 0)
+        lose_worker(W2);
+    call(_i == 0 ? "RestoreVolume" : "MoveVolume", "{'name':'data'}");
+    ck_assert_done();
+    while (data()->job->step != INSTALL)
+        complete_step_of("data");
+    order = orders_of(W1)->orders[0];
+    ck_assert(!order->in_place && volume_name_is_valid(order->aside_name));
+    complete_step_of("data");
+    ck_assert_copies(_i == 0 ? "w1:present w2:superseded" : "w1:present w2:removing");
+    ck_assert_contains(described(), "renamed the old copy on w1 to the volume data.superseded-");
+}
+
+TEST(a_move_that_fails_leaves_the_newer_data_superseded, .rows = 2)
+{
+    make_w1_the_target();
+    call("MoveVolume", "{'name':'data'}");
+    while (_i == 1 && data()->job->step != INSTALL)
+        complete_step_of("data");
+    call("CancelVolumeJob", "{'name':'data'}");
+    ck_assert_done();
+    has_store(W1, "data", GIB, "");
+    ck_assert_copies("w1:superseded w2:present");
+}
+
+TEST(a_name_of_any_length_can_be_set_aside)
+{
+    for (int len = 1; len <= (int)LIMIT_NAME_CHARS - 4; len++) {
+        scope(text_free) char *name = mem_format("%0*d.s-1", len, 0);
+        scope(text_free) char *aside = volume_name_aside(name, UINT64_MAX);
+
+        ck_assert(volume_name_is_valid(name) && volume_name_is_valid(aside));
+    }
 }
 
 TEST(removing_the_worker_fails_over)

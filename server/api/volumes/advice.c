@@ -163,6 +163,15 @@ static void advise_on_standby(struct advice *advice)
              standby->problem);
 }
 
+static void advise_on_last_job(struct advice *advice)
+{
+    const Operator__VolumeJob *job = advice->volume->last_job;
+
+    if (job && job->aside_name && !job->problem)
+        HINT(advice, "Its last %s renamed the old copy on %s to the volume %s.", job->kind,
+             job->target ? job->target : "a former worker", job->aside_name);
+}
+
 static void advise_on_backups(struct advice *advice)
 {
     const Operator__Volume *volume = advice->volume;
@@ -205,6 +214,7 @@ void volume_add_advice(Operator__Volume *volume, uint64_t now_ms)
         HINT(&advice, "%d workers have a copy of their own. Copies are not kept in sync.",
              volume->usable_count);
     advise_on_standby(&advice);
+    advise_on_last_job(&advice);
     advise_on_backups(&advice);
     if (volume->job)
         HINT(&advice, "A %s is in progress. Stop it with `cais volumes cancel %s`.",

@@ -11,6 +11,7 @@
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/job_draft.h"
 #include "server/api/volumes/tables_write.h"
+#include "server/model/task/volume_name.h"
 
 #define refuse_invalid(a, ...)                                                                     \
     apply_refuse((a), COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER, __VA_ARGS__)
@@ -40,16 +41,19 @@ static int find_volume(struct apply *a, const char *name, const char *cluster, V
 
 /* ---- starting a job */
 
-/* A restore keeps the record that its target already has: that copy is replaced in place. */
+/* A restore keeps the record that its target already has: that copy is replaced in place. The
+ * record of a superseded copy stays too, so that it outlasts a job that fails. */
 static int add_incoming_copy(struct apply *a, const Volume__Volume *volume)
 {
-    const Volume__Job *job = volume->job;
+    Volume__Job *job = volume->job;
+    scope(copy_record_free) Volume__Copy *old = NULL;
     Volume__Copy copy = VOLUME__COPY__INIT;
-    int r = job->kind == VOLUME__JOB_KIND__JOB_MOVE
-                ? TABLE_ABSENT
-                : table_has(a->txn, &volume_copy_table, key_numbers(volume->seq, job->target_seq));
+    int r = table_get(a->txn, &volume_copy_table, key_numbers(volume->seq, job->target_seq), &old);
 
-    if (r != TABLE_ABSENT)
+    if (old && old->state == VOLUME__COPY_STATE__COPY_SUPERSEDED && job->from_state &&
+        !job_is_return(job))
+        message_set_text(&job->aside_name, volume_name_aside(volume->name, a->index));
+    if (r < 0 || (old && (job->kind != VOLUME__JOB_KIND__JOB_MOVE || *job->aside_name)))
         return err_up(r);
     copy.volume_seq = volume->seq;
     copy.worker_seq = job->target_seq;

@@ -48,6 +48,8 @@ static int abandon_target(struct apply *a, const struct sites *sites, bool is_fr
 
     if (target && job->to_pool)
         return err_up(pool_erase(a, job->pool_id));
+    if (target && *job->aside_name) /* It stays superseded, whatever an older inventory lacks. */
+        return err_up(volume_copy_put(a, target->copy));
     if (!target || target->copy->state != VOLUME__COPY_STATE__COPY_INCOMING)
         return 0;
     if (job->step != VOLUME__STEP__STEP_INSTALL || target->is_removed)

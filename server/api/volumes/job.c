@@ -74,6 +74,7 @@ int volume_job_render(struct txn *txn, const Volume__Job *job, Operator__VolumeJ
     if (job->from_state)
         SET(shown, from_state, true);
     SET_TIME(shown, state_at, job->state_ms);
+    shown->aside_name = *job->aside_name ? mem_string(job->aside_name) : NULL;
     *out = shown;
     return 0;
 }

@@ -119,8 +119,9 @@ bool job_awaits_outcome(const struct sites *sites)
     const Volume__Job *job = sites->volume->job;
     const struct site *target = sites_find(sites, job->target_seq);
 
-    return job->step == VOLUME__STEP__STEP_INSTALL && !job->to_pool && target &&
-           !target->is_removed && target->copy->state != VOLUME__COPY_STATE__COPY_INCOMING;
+    return job->step == VOLUME__STEP__STEP_INSTALL && !job->to_pool && !*job->aside_name &&
+           target && !target->is_removed &&
+           target->copy->state != VOLUME__COPY_STATE__COPY_INCOMING;
 }
 
 char *job_obstacle(const struct sites *sites)

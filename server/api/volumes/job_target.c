@@ -53,13 +53,13 @@ static int candidate_read(struct txn *txn, uint64_t seq, struct candidate *out)
 
 /* ---- who can take it */
 
-/* A superseded copy may have the newest writes, so only the operator deletes it. A return to a
- * time keeps the data that it replaces. */
+/* A superseded copy may have the newest writes, so only the operator deletes it. A job that
+ * installs a state keeps the data that it replaces. */
 static char *copy_obstacle(const struct search *search, const struct site *site)
 {
     const char *name = search->sites->volume->name;
 
-    if (site->copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED && !job_is_return(search->job))
+    if (site->copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED && !search->job->from_state)
         return mem_format(
             "worker \"%s\" has a superseded copy, which may have writes that are "
             "nowhere else: save what you need from volumes/%s/ in that worker's "

@@ -64,7 +64,9 @@ static int read_in_place(struct txn *txn, const Volume__Volume *volume, Volume__
     int r = table_get(txn, &volume_copy_table, key_numbers(volume->seq, volume->job->target_seq),
                       &copy);
 
-    order->in_place = r == 0 && copy->state != VOLUME__COPY_STATE__COPY_INCOMING;
+    order->aside_name = mem_string(volume->job->aside_name);
+    order->in_place =
+        r == 0 && copy->state != VOLUME__COPY_STATE__COPY_INCOMING && !*order->aside_name;
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -122,6 +122,10 @@ static enum job_result report_end(const struct follower *follower, const json_t 
         print_success(follower, job);
         if (text_equals(follower->kind, "restore") && !json_object_get(job, "fromState"))
             print_snapshot_age(job, described);
+        if (reply_text(job, "asideName"))
+            printf("The old copy that was there is now the volume %s. It may have writes that are "
+                   "nowhere else.\n",
+                   reply_text(job, "asideName"));
         if (!text_equals(follower->kind, "backup"))
             print_old_copies(volume, described);
     }

@@ -1,8 +1,10 @@
 #include "server/model/task/volume_name.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "proto/limits/names.h"
+#include "server/base/mem.h"
 
 #define DIGITS     "0123456789"
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-" DIGITS
@@ -22,6 +24,14 @@ bool volume_name_is_valid(const char *name)
     if (len == 0 || strlen(name) > LIMIT_NAME_CHARS)
         return false;
     return !name[len] || (name[len] == '.' && is_member_name(name + len + 1));
+}
+
+char *volume_name_aside(const char *name, uint64_t number)
+{
+    enum { KEPT_CHARS = LIMIT_NAME_CHARS - sizeof ".superseded-18446744073709551615" };
+    const bool has_dot = memchr(name, '.', strnlen(name, KEPT_CHARS)) != NULL;
+
+    return mem_format("%.*s%csuperseded-%" PRIu64, KEPT_CHARS, name, has_dot ? '-' : '.', number);
 }
 
 bool volume_name_is_anonymous(const char *name)

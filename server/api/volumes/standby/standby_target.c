@@ -17,7 +17,7 @@ enum {
     SPARE_BYTES = 256 << 20,
 };
 
-enum rank { IS_OF_USE, RUNS_TASKS, HAS_COMPANION, IS_APART, IS_PRESENT, SPACE, RANKS };
+enum rank { IS_OF_USE, RUNS_TASKS, HAS_COMPANION, IS_APART, IS_PRESENT, HAS_NO_COPY, SPACE, RANKS };
 
 struct choice {
     uint64_t worker_seq;
@@ -36,7 +36,7 @@ struct search {
     char *obstacle;        /* Why a volume could not be moved to any worker, or NULL. */
     bool is_uniform;       /* All volumes are placed like this Standby. */
     struct job_ties ties;
-    struct seq_set superseded; /* Workers with data that a failover would have to delete. */
+    struct seq_set usable, superseded; /* The workers with such a copy of a volume. */
     struct choice best;
 };
 
@@ -45,6 +45,7 @@ static void search_fini_scoped(struct search *search)
     worker_record_free(search->source);
     message_free((ProtobufCMessage *)search->present);
     job_ties_fini(&search->ties);
+    seq_set_fini(&search->usable);
     seq_set_fini(&search->superseded);
     free(search->best.obstacle);
     free(search->obstacle);
@@ -92,8 +93,9 @@ static int add_volume(struct search *search, uint64_t volume_seq)
     if (r != 0 || !source)
         return r < 0 ? err_up(r) : 0;
     for (size_t i = 0; i < sites.count; i++)
-        if (sites.items[i].copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED ||
-            copy_is_usable(sites.items[i].copy))
+        if (copy_is_usable(sites.items[i].copy))
+            seq_set_add(&search->usable, sites.items[i].copy->worker_seq);
+        else if (sites.items[i].copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED)
             seq_set_add(&search->superseded, sites.items[i].copy->worker_seq);
     if (!search->obstacle)
         search->obstacle = job_volume_obstacle(
@@ -166,6 +168,7 @@ static int rank(const struct search *search, const State__Worker *worker,
                   [HAS_COMPANION] = seq_set_has(&search->ties.companions, worker->seq),
                   [IS_APART] = strcmp(worker->zone, search->source->zone) != 0,
                   [IS_PRESENT] = is_present,
+                  [HAS_NO_COPY] = !seq_set_has(&search->superseded, worker->seq),
                   [SPACE] = store->free_bytes / (standby_count + 1)}};
     /* A target that restarts takes tasks again soon. */
     out->ranks[RUNS_TASKS] = !out->obstacle || !takes_tasks;
@@ -192,7 +195,7 @@ static int consider(void *context, struct txn *txn, uint64_t worker_seq)
         r = table_worker(txn, worker_seq, &worker);
     if (r == 0 && !*store->problem && worker->cluster_seq == search->source->cluster_seq &&
         worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE &&
-        !seq_set_has(&search->superseded, worker_seq))
+        !seq_set_has(&search->usable, worker_seq))
         r = rank(search, worker, store, &choice);
     if (choice.worker_seq && (!search->best.worker_seq || outranks(&choice, &search->best))) {
         free(search->best.obstacle);
@@ -246,8 +249,8 @@ static int find_target(struct search *search)
 
 static const char *why_none(const struct search *search)
 {
-    if (search->superseded.count > 1)
-        return "the other workers have old copies of it, or cannot keep one: delete an old copy "
+    if (search->usable.count > 1)
+        return "the other workers have copies of their own, or cannot keep one: delete such a copy "
                "once you no longer need its data";
     return "no other worker can keep one: it must be active, be able to take snapshots, and have "
            "the disk space";

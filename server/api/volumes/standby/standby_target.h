@@ -10,7 +10,8 @@
  *   3. One that has another volume of those tasks.
  *   4. One in another zone than the source.
  *   5. The present target.
- *   6. The most free space for each standby copy that it has.
+ *   6. One without a superseded copy, which a move to it would have to rename.
+ *   7. The most free space for each standby copy that it has.
  */
 #pragma once
 

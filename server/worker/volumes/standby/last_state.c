@@ -40,6 +40,25 @@ static uint64_t written_ms(const char *path)
     return MIN(ms, clock_wall_ms());
 }
 
+/* Return the time of the copy's newest state, or 0. A superseded copy does not stem from those that
+ * its worker has received since, as the standby copy. `path` may be NULL. */
+static uint64_t newest_of_copy(const char *dir, const char *name, const char *path)
+{
+    scope(states_fini) struct states states = {0};
+    struct state_info copy, state;
+    const bool has_copy = path && state_read_info(path, &copy);
+
+    free(states_list(dir, name, &states));
+    for (size_t i = states.count; i-- > 0;) {
+        scope(text_free) char *its_path = state_path(dir, name, states.items[i].ms);
+
+        if (!has_copy || !state_read_info(its_path, &state) || !state.is_received ||
+            state.created < copy.created)
+            return states.items[i].ms;
+    }
+    return 0;
+}
+
 /* Return the time for the volume's last state. That is `newest_ms` if its newest state has the
  * data, and no other volume of its group has needed a later one. */
 static uint64_t needed_ms(const char *dir, const char *name, uint64_t newest_ms, const char *path)
@@ -50,7 +69,10 @@ static uint64_t needed_ms(const char *dir, const char *name, uint64_t newest_ms,
         return MAX(ms, newest_ms);
     data_ms = written_ms(path);
     ms = MAX(ms, data_ms);
-    return MAX(ms, newest_ms + 2); /* A round may be taking the one after the newest. */
+    ms = MAX(ms, newest_ms + 2); /* A round may be taking the one after the newest. */
+    while (state_is_received(dir, name, ms))
+        ms++;
+    return ms;
 }
 
 /* ---- the group */
@@ -75,9 +97,12 @@ static char *find_data(const char *dir, const char *name)
 /* A group is the volumes whose newest state is of the same round, since no order may be left. */
 static bool is_in_group(const char *dir, const char *name, uint64_t newest_ms)
 {
-    scope(text_free) char *state = state_path(dir, name, newest_ms);
+    scope(text_free) char *state = state_path(dir, name, newest_ms), *path = NULL;
 
-    return access(state, F_OK) == 0 && states_newest(dir, name) == newest_ms;
+    if (access(state, F_OK) < 0)
+        return false;
+    path = find_data(dir, name);
+    return newest_of_copy(dir, name, path) == newest_ms;
 }
 
 /* Return the latest time that a volume of the group needs, and note it for the others. */
@@ -123,7 +148,7 @@ char *last_state_keep(const char *dir, const char *name, const char *live_path)
     fd = open(states, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || flock(fd, LOCK_EX) < 0)
         return mem_format("cannot lock %s: %s", states, strerror(errno));
-    newest_ms = states_newest(dir, name);
+    newest_ms = newest_of_copy(dir, name, live_path);
     ms = agree(dir, name, newest_ms, needed_ms(dir, name, newest_ms, live_path));
     problem = state_keep(dir, name, ms);
     return problem || ms == newest_ms ? problem : state_take(dir, name, ms, live_path);
@@ -142,12 +167,30 @@ static bool is_at_rest(const char *dir, const char *name, uint64_t newest_ms, co
 
 bool last_state_is_due(const char *dir, const char *name)
 {
-    const uint64_t newest_ms = states_newest(dir, name);
     scope(text_free) char *live_path = state_live_path(dir, name);
+    const uint64_t newest_ms = newest_of_copy(dir, name, live_path);
 
     return is_at_rest(dir, name, newest_ms, live_path) &&
            (!state_is_current(dir, name, newest_ms, live_path) ||
             states_mark(dir, name, MARK_LAST) > newest_ms);
+}
+
+uint64_t last_state_note_superseded(const char *dir, const char *name)
+{
+    scope(text_free) char *live_path = state_live_path(dir, name);
+    uint64_t since_ms, newest_ms;
+
+    if (!snapshot_store_has_volume(dir, name))
+        return 0;
+    since_ms = states_mark(dir, name, MARK_SUPERSEDED);
+    if (since_ms)
+        return since_ms;
+    newest_ms = newest_of_copy(dir, name, live_path);
+    if (newest_ms)
+        free(state_keep(dir, name, newest_ms));
+    since_ms = clock_wall_ms();
+    (void)states_set_mark(dir, name, MARK_SUPERSEDED, since_ms);
+    return since_ms;
 }
 
 /* The mark is read last: a volume that has left sets it before it takes its own state. */

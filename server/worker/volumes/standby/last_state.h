@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Keep the volume's data, which is at `live_path` and has no writer, for a week: in a new state,
  * unless the newest one has it. */
@@ -13,6 +14,10 @@ char *last_state_keep(const char *dir, const char *name, const char *live_path);
 
 /* Return whether no task uses the volume, and its group was written after its last round. */
 bool last_state_is_due(const char *dir, const char *name);
+
+/* Call on a target before it prunes states. If it has a copy of the volume too, keep that copy's
+ * newest state for a week, and return when that was first done. Otherwise return 0. */
+uint64_t last_state_note_superseded(const char *dir, const char *name);
 
 /* Call before a round of these volumes. If another has left their group, as when they are removed
  * one by one, those that no task uses get the same last state as that one. */

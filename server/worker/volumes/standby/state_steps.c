@@ -1,18 +1,23 @@
 #include "server/worker/volumes/standby/state_steps.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <stdio.h>
 #include <sys/stat.h>
 
 #include "proto/codec/message.h"
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
+#include "server/model/task/volume_name.h"
 #include "server/worker/volumes/jobs/incoming.h"
 #include "server/worker/volumes/standby/last_state.h"
 #include "server/worker/volumes/standby/source.h"
 #include "server/worker/volumes/standby/states.h"
 #include "server/worker/volumes/store/snapshot_store.h"
+#include "storage/files/directory.h"
 #include "storage/files/file.h"
 
 enum { ATTEMPTS = 5, RETRY_MS = 200 };
@@ -89,11 +94,31 @@ static char *find_state(const struct step *step, uint64_t *out_ms)
                                       : "the worker has no state of the volume");
 }
 
+/* A repeated step finds the copy renamed already. */
+static char *rename_superseded(const struct step *step)
+{
+    const char *name = step->order->aside_name;
+    scope(text_free) char *path = state_live_path(step->start->dir, name);
+    int r;
+
+    if (!volume_name_is_valid(name))
+        return mem_string("the new name of its superseded copy is invalid");
+    if (renameat2(AT_FDCWD, step->volume_path, AT_FDCWD, path, RENAME_NOREPLACE) < 0 &&
+        errno != ENOENT)
+        r = -errno;
+    else
+        r = directory_sync_parent(path);
+    return r < 0 ? mem_format("cannot rename its superseded copy to %s: %s", path, strerror(-r))
+                 : NULL;
+}
+
 static char *keep_replaced(const struct step *step)
 {
     const char *dir = step->start->dir, *name = step->order->volume;
     struct stat st;
 
+    if (*step->order->aside_name)
+        return rename_superseded(step);
     if (!step->order->in_place || lstat(step->volume_path, &st) < 0)
         return NULL;
     if (!snapshot_store_has_volume(dir, name))

@@ -19,10 +19,11 @@
 #include "server/base/scope.h"
 #include "server/worker/volumes/standby/retention.h"
 
-#define MARK_SHARED    "shared"    /* The newest state that the peer is known to have. */
-#define MARK_SENT      "sent"      /* A newer one, which it may have. */
-#define MARK_UNORDERED "unordered" /* Since when no order names the volume. */
-#define MARK_LAST      "last"      /* The time that its group has chosen (last_state.h). */
+#define MARK_SHARED     "shared"     /* The newest state that the peer is known to have. */
+#define MARK_SENT       "sent"       /* A newer one, which it may have. */
+#define MARK_UNORDERED  "unordered"  /* Since when no order names the volume. */
+#define MARK_SUPERSEDED "superseded" /* Since when it is a target that has a copy too. */
+#define MARK_LAST       "last"       /* The time that its group has chosen (last_state.h). */
 
 enum { STATE_ID_BYTES = 16 };
 

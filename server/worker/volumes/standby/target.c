@@ -10,6 +10,7 @@
 #include "server/worker/volumes/standby/draft.h"
 #include "server/worker/volumes/standby/exchange.h"
 #include "server/worker/volumes/standby/framed.h"
+#include "server/worker/volumes/standby/last_state.h"
 #include "server/worker/volumes/standby/receiver.h"
 #include "server/worker/volumes/store/snapshot_store.h"
 
@@ -169,6 +170,8 @@ static void serve_round(const char *dir, struct link *link, const Volume__RoundO
     const Volume__RoundStart *start;
     char *problem = states_lock(dir, offer->volumes, offer->n_volumes, LOCK_WAIT_MS, &locks);
 
+    for (size_t i = 0; !problem && i < offer->n_volumes; i++)
+        (void)last_state_note_superseded(dir, offer->volumes[i]);
     if (!conclude(link, answer, problem ? problem : describe(dir, offer, answer)))
         return;
     free(exchange_receive(link, EXCHANGE_STALL_MS, &volume__round_start__descriptor, &message));

@@ -67,18 +67,24 @@ static void prune(const char *dir, struct history *history)
     states->count = count;
 }
 
-/* A copy whose order has ended may be superseded, and have writes that no round has. An order
- * also ends when a volume becomes a cache, which must not get states for ever. */
-static void keep_unordered(const char *dir, const char *name, uint64_t unordered_ms)
+/* A copy that the worker is no longer the source of may be superseded, and have writes that no
+ * round has. An order also ends when a volume becomes a cache, which must not get states for ever.
+ */
+static void keep_last_data(const char *dir, const char *name, uint64_t since_ms)
 {
     scope(text_free) char *live_path = state_live_path(dir, name);
+
+    if (clock_wall_ms() < since_ms + RETENTION_HOUR_MS && last_state_is_due(dir, name))
+        free(last_state_keep(dir, name, live_path));
+}
+
+static void keep_unordered(const char *dir, const char *name, uint64_t unordered_ms)
+{
     const uint64_t newest_ms = states_newest(dir, name);
 
     if (newest_ms && !unordered_ms) /* It is listed from now on, so no later state replaces it. */
         free(state_keep(dir, name, newest_ms));
-    if ((!unordered_ms || clock_wall_ms() < unordered_ms + RETENTION_HOUR_MS) &&
-        last_state_is_due(dir, name))
-        free(last_state_keep(dir, name, live_path));
+    keep_last_data(dir, name, unordered_ms ? unordered_ms : clock_wall_ms());
 }
 
 /* A volume that is locked has a round, which prunes it. */
@@ -93,6 +99,10 @@ static char *tidy(const Volume__StandbyPlan *plan, struct history *history)
 
     if (!order)
         keep_unordered(dir, name, unordered_ms);
+    if (order && !order->is_source && snapshot_store_has_volume(dir, name))
+        keep_last_data(dir, name, last_state_note_superseded(dir, name));
+    else
+        (void)states_set_mark(dir, name, MARK_SUPERSEDED, 0);
     problem = states_list(dir, name, &history->states);
     unordered_ms = order ? 0 : unordered_ms ? unordered_ms : now_ms;
     (void)states_set_mark(dir, name, MARK_UNORDERED, unordered_ms);
