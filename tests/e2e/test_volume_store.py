@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import advice
 import harness
 from harness import wait_until
 from test_lab_disks import LAB, left_below, write_synced  # noqa: F401
@@ -142,6 +143,21 @@ def test_a_volume_stays_outside_while_it_is_too_large_or_in_use_or_the_operators
     wait_for_reader("STOPPED")
     run_again(cluster, "large", task)
     assert is_stored(large) and len((large / "starts").read_text().split()) == 3
+
+
+def test_the_doctor_names_the_command_that_gives_a_running_services_directory_a_standby_copy(cluster):
+    volume = cluster.path / "w11/volumes/old"
+    volume.mkdir()
+    run("fallocate", "-l", "440M", volume / "file")  # It keeps the first task from moving it in, as in 0.4.0.
+    cluster.add_service("old")
+    task, _ = cluster.wait_running("old")
+    (volume / "file").unlink()
+    cluster.start_workers("w12")
+    terminal = advice.Terminal(cluster.path / "m1")
+    terminal.watch("doctor")
+    terminal.follow("Move it in with `cais services restart %s`.")
+    assert is_stored(volume) and task in (volume / "starts").read_text()
+    wait_until("it has a standby copy", lambda: "w12, " in cluster.volumes("show", "old").stdout)
 
 
 def fill(path):

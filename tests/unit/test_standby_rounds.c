@@ -14,6 +14,7 @@
 #include "server/system/program.h"
 #include "server/worker/volumes/file_systems.h"
 #include "server/worker/volumes/jobs/move/link.h"
+#include "server/worker/volumes/rebuild.h"
 #include "server/worker/volumes/standby/backfill.h"
 #include "server/worker/volumes/standby/capture.h"
 #include "server/worker/volumes/standby/draft.h"
@@ -387,7 +388,40 @@ TEST(a_volume_outside_the_store_is_a_problem_and_a_missing_one_is_not)
     ck_assert_str_eq(round_for(ROUND_STANDING), "");
     ck_assert_uint_eq(news->round->n_volumes, 1);
     shell("mkdir a/volumes/log");
-    ck_assert_ptr_nonnull(strstr(round_for(ROUND_STANDING), "when its tasks next start"));
+    ck_assert_ptr_nonnull(strstr(round_for(ROUND_STANDING), "not in its worker's store"));
+    ck_assert(news->round->is_outside_store);
+    shell("mv a/volumes/log a/elsewhere; ln -s ../elsewhere a/volumes/log");
+    ck_assert_ptr_nonnull(strstr(round_for(ROUND_STANDING), "is a symbolic link"));
+    ck_assert(!news->round->is_outside_store);
+}
+
+/* Return the problem, which the caller frees. */
+static char *move_log_in(uint64_t quiet_ms)
+{
+    char *problem = rebuild_idle_into_store(a->dir, "log", quiet_ms);
+
+    ck_assert_int_eq(chdir(scratch), 0);
+    return problem;
+}
+
+TEST(a_volume_without_tasks_moves_into_the_store_unless_it_is_being_written)
+{
+    scope(text_free) char *path = mem_format("%s:%s", scratch, getenv("PATH")), *problem = NULL;
+
+    ck_assert_pstr_eq(snapshot_store_remove(a->dir, "a/volumes/log"), NULL);
+    shell("mkdir a/tasks a/volumes/log; echo 1 >a/volumes/log/lines");
+    ck_assert_pstr_eq(move_log_in(RETENTION_HOUR_MS), NULL);
+    ck_assert(!snapshot_store_has_volume(a->dir, "log"));
+
+    shell("printf '#!/bin/sh\\n/bin/cp \"$@\"; f=%s/a/volumes/log/lines; old=$(stat -c %%.3Z $f)\\n"
+          "until echo 2 >$f; test $(stat -c %%.3Z $f) != $old; do :; done; rm $0' $PWD >cp; chmod "
+          "+x cp");
+    setenv("PATH", path, 1);
+    problem = move_log_in(0);
+    ck_assert_pstr_eq(problem, "it was written during the copy");
+    ck_assert_pstr_eq(move_log_in(0), NULL);
+    shell("test $(cat a/volumes/log/lines) = 2 && test $(ls a/store/live | wc -l) = 2");
+    copy();
 }
 
 static size_t tidy_and_count_histories(const struct worker *worker)

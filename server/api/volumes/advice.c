@@ -139,6 +139,39 @@ static bool has_reachable_copy(const Operator__Volume *volume)
     return false;
 }
 
+/* Return the service whose restart leaves the volume without a task for a moment, or NULL. */
+static const char *sole_service(const Operator__Volume *volume)
+{
+    for (size_t i = 0; i < volume->n_copies; i++) {
+        const Operator__VolumeCopy *copy = volume->copies[i];
+
+        if (copy->user_count == 1 && copy->n_held_services == 1 && volume->usable_count == 1)
+            return copy->held_services[0];
+    }
+    return NULL;
+}
+
+static void advise_on_moving_in(struct advice *advice)
+{
+    const Operator__Volume *volume = advice->volume;
+    const char *service = sole_service(volume);
+    scope(text_free) char *argument = service ? volume_argument(service, volume->cluster) : NULL;
+
+    if (service)
+        TROUBLE(
+            advice,
+            "It has no standby copy: %s. Move it in with `cais services restart %s`. The service "
+            "is down while its files are copied, and the disk needs space for that copy.",
+            volume->standby_problem, argument);
+    else
+        TROUBLE(
+            advice,
+            "It has no standby copy: %s. It moves in by itself when a task starts while no other "
+            "uses it, or within 15 minutes without tasks and writes. The disk needs space for a "
+            "second copy.",
+            volume->standby_problem);
+}
+
 /* Without the volume's own copy, the advice on that one says what the standby copy is worth. */
 static void advise_on_standby(struct advice *advice)
 {
@@ -149,7 +182,9 @@ static void advise_on_standby(struct advice *advice)
 
     if (!has_reachable_copy(volume))
         return;
-    if (text_equals(volume->standby, "none"))
+    if (text_equals(volume->standby, "none") && volume->standby_needs_restart)
+        advise_on_moving_in(advice);
+    else if (text_equals(volume->standby, "none"))
         TROUBLE(advice,
                 "It has no standby copy: %s. If it is only a cache, give it the label "
                 "cais.standby=off, or `x-cais-cache: true` in a compose file.",

@@ -295,6 +295,8 @@ static int describe_standby(const struct render *render, const Volume__Volume *v
     out->standby = mem_string(names[health]);
     if (standby_follows_drain(volume))
         SET(out, follows_drain, true);
+    if (volume->standby && volume->standby->is_outside_store)
+        SET(out, standby_needs_restart, true);
     if (!standby_exists(volume))
         return 0;
     out->standby_copy = (void *)message_new(&operator__volume_copy__descriptor);

@@ -8,6 +8,7 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/model/task/volume.h"
+#include "server/system/clock.h"
 #include "server/system/program.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/encrypted_disk.h"
@@ -18,11 +19,13 @@
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/sync/local_users.h"
 #include "server/worker/volumes/volumes.h"
+#include "server/worker/volumes/written.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
 #define WORKER_DIR    "../.."
 #define NO_TIMEOUT_MS (UINT64_MAX / 2) /* Copying takes as long as the volume is large. */
+#define NO_TASK_ID    "00000000000000000000000000000000" /* An agent's start removes its drafts. */
 
 enum { SPARE_DIVISOR = 5 }; /* A move into the store needs a fifth more space than the files. */
 
@@ -30,6 +33,7 @@ struct rebuild {
     const char *path, *draft;
     uint64_t limit_bytes; /* 0: no limit. */
     bool is_stored;
+    uint64_t written_ms; /* Unless this is 0, the volume stays as it is if it is written later. */
 };
 
 /* ---- the copy */
@@ -99,28 +103,39 @@ static char *install(const struct rebuild *rebuild)
     return r < 0 ? mem_format("%s: %s", path, strerror(-r)) : NULL;
 }
 
-/* The caller holds the volume's exclusive lock. */
-static char *replace(const Supervise__Spec *spec, const char *path, uint64_t limit_bytes,
-                     bool is_stored)
+/* Return 0 if there is no such file. */
+static ino_t inode_of(const char *path)
 {
-    scope(text_free) char *draft = mem_format("%s.%s", path, spec->task_id);
-    const struct rebuild rebuild = {path, draft, limit_bytes, is_stored};
+    struct stat st;
+
+    return lstat(path, &st) == 0 ? st.st_ino : 0;
+}
+
+/* The caller holds the volume's exclusive lock. Removals do not take that. */
+static char *replace(const char *task_id, struct rebuild rebuild)
+{
+    scope(text_free) char *draft = mem_format("%s.%s", rebuild.path, task_id);
+    const ino_t inode = inode_of(rebuild.path);
     char *problem = snapshot_store_remove(WORKER_DIR, draft);
 
-    if (!problem && is_stored)
+    rebuild.draft = draft;
+    if (!problem && rebuild.is_stored)
         problem = snapshot_store_add(WORKER_DIR, NULL, draft);
     if (!problem)
         problem = file_systems_run_apart(fill_draft, &rebuild);
+    if (!problem && rebuild.written_ms && written_last_ms(rebuild.path) != rebuild.written_ms)
+        problem = mem_string("it was written during the copy");
+    if (!problem && inode_of(rebuild.path) != inode)
+        problem = mem_string("it was removed during the copy");
     if (!problem)
         problem = install(&rebuild);
     free(snapshot_store_remove(WORKER_DIR, draft)); /* The task's end tries again. */
     return problem;
 }
 
-/* Return whether an operator has put the volume, or a part of it, somewhere else. */
-static bool is_elsewhere(const char *path)
+bool rebuild_is_elsewhere(const char *dir, const char *path)
 {
-    scope(text_free) char *subvolume = snapshot_store_resolve(WORKER_DIR, path);
+    scope(text_free) char *subvolume = snapshot_store_resolve(dir, path);
     scope(mounts_free) struct mounts *mounts = mounts_read("/proc/self/mountinfo");
     struct stat st;
 
@@ -154,20 +169,23 @@ static bool fits(const char *path)
 
 /* A task that starts later waits for the lock, and one that has started has a spec by now. The task
  * does not wait for a backup, which holds the lock for as long as it reads. */
-static char *move_in(const Supervise__Spec *spec, const char *path, uint64_t limit_bytes)
+static char *move_in(const char *task_id, struct rebuild rebuild)
 {
-    const char *name = strrchr(path, '/') + 1;
+    const char *path = rebuild.path, *name = strrchr(path, '/') + 1;
     scope(file_close) int lock = limited_volume_lock(WORKER_DIR, name, VOLUME_LOCK_TRY_WRITE);
 
     if (snapshot_store_has_volume(WORKER_DIR, name))
         return NULL;
-    if (lock < 0 || volume_has_other_user_here(WORKER_DIR, name, spec->task_id))
+    if (lock < 0 || volume_has_other_user_here(WORKER_DIR, name, task_id))
         return mem_string("it is in use");
-    if (is_elsewhere(path))
+    if (rebuild_is_elsewhere(WORKER_DIR, path))
         return mem_string("it is a symbolic link, or has a mount point");
     if (!fits(path))
         return mem_string("the disk has no space for a second copy");
-    return replace(spec, path, limit_bytes ? limit_bytes : limited_volume_size(path), true);
+    if (rebuild.limit_bytes == 0)
+        rebuild.limit_bytes = limited_volume_size(path);
+    rebuild.is_stored = true;
+    return replace(task_id, rebuild);
 }
 
 void rebuild_into_store(const Supervise__Spec *spec)
@@ -182,10 +200,38 @@ void rebuild_into_store(const Supervise__Spec *spec)
         if (volume_is_shared(volume) && !pool_volume_file_system(spec, volume->name) &&
             access(path, F_OK) == 0 && !snapshot_store_has_volume(dir, name) &&
             rebuild_wants_store(spec, name))
-            problem = move_in(spec, path, *spec->runtime ? volume_size_limit(volume) : 0);
+            problem = move_in(
+                spec->task_id,
+                (struct rebuild){.path = path,
+                                 .limit_bytes = *spec->runtime ? volume_size_limit(volume) : 0});
         if (problem)
             fprintf(stderr, "volume %s stays outside the store: %s\n", name, problem);
     }
+}
+
+/* Without a task, nothing says that no operator or other program is writing to it. */
+char *rebuild_idle_into_store(const char *dir, const char *name, uint64_t quiet_ms)
+{
+    scope(text_free) char *path = mem_format("%s/volumes/%s", dir, name);
+    scope(text_free) char *scratch = mem_format("%s/store/rebuild", dir);
+    uint64_t written_ms;
+    char *problem;
+
+    if (access(path, F_OK) < 0 || volume_is_encrypted(name) ||
+        snapshot_store_has_volume(dir, name) || rebuild_is_elsewhere(dir, path) ||
+        volume_has_other_user_here(dir, name, NO_TASK_ID))
+        return NULL;
+    written_ms = written_last_ms(path);
+    if (written_ms > clock_wall_ms() - quiet_ms)
+        return NULL;
+    problem = snapshot_store_open(dir);
+    if (problem)
+        return problem;
+    if (directory_make(scratch) < 0 || chdir(scratch) < 0) /* It is as deep as a task's. */
+        return mem_format("%s: %s", scratch, strerror(errno));
+    if (limited_volume_size(path) != 0) /* Mounting an image writes to it. */
+        written_ms = 0;
+    return move_in(NO_TASK_ID, (struct rebuild){.path = path, .written_ms = written_ms});
 }
 
 /* ---- size limits */
@@ -203,11 +249,14 @@ char *rebuild_with_limit(const Supervise__Spec *spec, const char *path, uint64_t
     else if (volume_has_other_limit_here(WORKER_DIR, name, limit_bytes))
         problem = mem_string(
             "a task without that limit uses it: stop all its tasks, and give them the same limit");
-    else if (is_elsewhere(path))
+    else if (rebuild_is_elsewhere(WORKER_DIR, path))
         problem = mem_format("%s is a symbolic link or a mount point: remove the limit", path);
     else
         problem =
-            replace(spec, path, limit_bytes,
-                    !volume_is_encrypted(name) && snapshot_store_has_volume(WORKER_DIR, name));
+            replace(spec->task_id,
+                    (struct rebuild){.path = path,
+                                     .limit_bytes = limit_bytes,
+                                     .is_stored = !volume_is_encrypted(name) &&
+                                                  snapshot_store_has_volume(WORKER_DIR, name)});
     return problem ? mem_format("volume %s cannot get its size limit: %s", name, problem) : NULL;
 }

@@ -172,6 +172,7 @@ static int apply_round_to(struct apply *a, const State__Worker *worker, const ch
         return r < 0 ? err_up(r) : 0;
     text_set(&standby->problem, round->problem);
     standby->is_target_full = round->is_target_full;
+    standby->is_outside_store = round->is_outside_store;
     /* A worker whose clock is ahead must not make its copy look current for longer. */
     if (round->current_ms != 0)
         standby->current_ms = round->current_ms < a->now_ms ? round->current_ms : a->now_ms;

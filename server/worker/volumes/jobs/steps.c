@@ -19,6 +19,7 @@
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/store/store_image.h"
 #include "storage/files/directory.h"
+#include "storage/files/file.h"
 
 char *steps_require(const char *program)
 {
@@ -27,16 +28,27 @@ char *steps_require(const char *program)
     return path ? NULL : mem_format("%s is not installed: apt-get install %s", program, program);
 }
 
+/* A rebuild that ends later would put the old files back. */
+static char *install(const struct step *step, Volume__StepResult *result)
+{
+    scope(file_close) int lock =
+        step->order->in_place || *step->order->aside_name
+            ? limited_volume_lock(step->start->dir, step->order->volume, VOLUME_LOCK_READ)
+            : -1;
+
+    (void)lock;
+    return step->order->from_state ? state_step_install(step, result)
+                                   : incoming_install(step, &result->size_bytes);
+}
+
 static char *perform(const struct step *step, Volume__StepResult *result)
 {
     const Volume__Order *order = step->order;
 
-    if (order->from_state && order->step == VOLUME__STEP__STEP_INSTALL)
-        return state_step_install(step, result);
+    if (order->step == VOLUME__STEP__STEP_INSTALL)
+        return install(step, result);
     if (order->from_state)
         return state_step_send(step, &result->state_ms);
-    if (order->step == VOLUME__STEP__STEP_INSTALL)
-        return incoming_install(step, &result->size_bytes);
     if (step_is_local_move(order))
         return move_locally(step);
     if (order->kind == VOLUME__JOB_KIND__JOB_MOVE)

@@ -6,6 +6,7 @@
 #include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/worker/volumes/encrypted_disk.h"
+#include "server/worker/volumes/rebuild.h"
 #include "server/worker/volumes/standby/draft.h"
 #include "server/worker/volumes/standby/freeze.h"
 #include "server/worker/volumes/store/snapshot_store.h"
@@ -19,26 +20,31 @@ static bool has_directory(const char *dir, const char *name)
     return lstat(path, &st) == 0;
 }
 
-static char *outside_store(const char *dir, const char *name)
+static char *outside_store(struct capture *capture, const char *name)
 {
-    scope(text_free) char *obstacle = snapshot_store_obstacle(dir);
+    scope(text_free) char *obstacle = snapshot_store_obstacle(capture->dir);
+    scope(text_free) char *path = state_live_path(capture->dir, name);
 
     if (obstacle)
         return mem_format("its worker cannot take snapshots: %s", obstacle);
-    return mem_format("%s is not in its worker's store yet: it moves in when its tasks next start",
-                      name);
+    if (rebuild_is_elsewhere(capture->dir, path))
+        return mem_format("%s is a symbolic link, or has a mount point: for snapshots, make it a "
+                          "plain directory",
+                          path);
+    capture->is_outside_store = true;
+    return mem_format("%s is not in its worker's store yet", name);
 }
 
 /* The others go on without a missing volume, which may have moved ahead of them. */
 char *capture_init(struct capture *out, const char *dir, const Volume__StandbyOrder *order)
 {
-    *out = (struct capture){dir, mem_new_array(char *, order->n_volumes + 1), 0};
+    *out = (struct capture){dir, mem_new_array(char *, order->n_volumes + 1), 0, false};
     for (size_t i = 0; i < order->n_volumes; i++)
         if (has_directory(dir, order->volumes[i]))
             out->names[out->count++] = order->volumes[i];
     for (size_t i = 0; i < out->count; i++)
         if (!snapshot_store_has_volume(dir, out->names[i]))
-            return outside_store(dir, out->names[i]);
+            return outside_store(out, out->names[i]);
     return out->count > 0 ? NULL : mem_string("the volume has no directory on its worker");
 }
 

@@ -10,6 +10,7 @@ struct capture {
     const char *dir;
     char **names;
     size_t count;
+    bool is_outside_store; /* capture_init() has failed for a volume that can still move in. */
 };
 
 /* Find the volumes, and fail unless there are some and all are in the store. Release *out in any

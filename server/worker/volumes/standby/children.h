@@ -16,6 +16,7 @@ enum child_kind {
     CHILD_SCAN,
     CHILD_CHECK,
     CHILD_UPKEEP,
+    CHILD_MOVE_IN,
     CHILD_CONNECTION
 };
 

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/param.h>
@@ -15,6 +14,7 @@
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/sync/local_users.h"
 #include "server/worker/volumes/sync/trash.h"
+#include "server/worker/volumes/written.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -23,20 +23,11 @@
 /* The subvolume's own time of change would also count reads, and recovery after a power cut. */
 static uint64_t written_ms(const char *path)
 {
-    FTS *walk = fts_open((char *const[]){(char *)path, NULL},
-                         FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR | FTS_XDEV, NULL);
     struct state_info info;
-    uint64_t ms = state_read_info(path, &info) ? info.created_ms : 0;
+    uint64_t ms = written_last_ms(path);
 
-    if (!walk)
-        return clock_wall_ms();
-    for (const FTSENT *entry; (entry = fts_read(walk));) {
-        const struct timespec *at = &entry->fts_statp->st_ctim;
-
-        if (entry->fts_info != FTS_NS && entry->fts_info != FTS_ERR)
-            ms = MAX(ms, (uint64_t)at->tv_sec * 1000 + (uint64_t)at->tv_nsec / 1000000);
-    }
-    fts_close(walk);
+    if (state_read_info(path, &info))
+        ms = MAX(ms, info.created_ms);
     return MIN(ms, clock_wall_ms());
 }
 

@@ -14,6 +14,7 @@
 #include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/worker/volumes/jobs/move/link.h"
+#include "server/worker/volumes/rebuild.h"
 #include "server/worker/volumes/standby/backfill.h"
 #include "server/worker/volumes/standby/children.h"
 #include "server/worker/volumes/standby/framed.h"
@@ -29,6 +30,8 @@ enum {
     MAX_WAIT_MS = 1000,
     LOCK_POLL_MS = 20,
     CHECK_MS = LIMIT_STANDBY_REPORT_MS - 2 * LIMIT_STANDBY_ROUND_MS,
+    MOVE_IN_MS = 5 * 60000, /* Between attempts to move idle volumes into the store. */
+    QUIET_MS = 10 * 60000,  /* Such a volume has not been written for this long. */
     /* At most this many rounds for one target have run for less than this time. */
     YOUNG_ROUNDS = 8,
     YOUNG_MS = 1000,
@@ -41,8 +44,8 @@ struct service {
     uint64_t confirmed_serial;
     struct frame_reader input;
     struct list children;
-    struct link *listener;                 /* NULL until an order needs it. */
-    uint64_t scan_ms, check_ms, upkeep_ms; /* When each is due. */
+    struct link *listener;                             /* NULL until an order needs it. */
+    uint64_t scan_ms, check_ms, upkeep_ms, move_in_ms; /* When each is due. */
     struct log_quota quota;
 };
 
@@ -98,6 +101,18 @@ static void run_backfill(const Volume__StandbyPlan *plan, const Volume__StandbyO
     (void)framed_write(fd, &news.base);
 }
 
+static void move_idle_volumes_in(const Volume__StandbyPlan *plan)
+{
+    for (size_t i = 0; i < plan->n_orders; i++)
+        for (size_t j = 0; plan->orders[i]->is_source && j < plan->orders[i]->n_volumes; j++) {
+            const char *name = plan->orders[i]->volumes[j];
+            scope(text_free) char *problem = rebuild_idle_into_store(plan->dir, name, QUIET_MS);
+
+            if (problem)
+                log_warning("volume.move_in_failed volume=%s error=\"%s\"", name, problem);
+        }
+}
+
 /* `socket` is that of a connection. */
 static bool start(struct service *service, enum child_kind kind, const Volume__StandbyOrder *order,
                   int socket)
@@ -117,6 +132,8 @@ static bool start(struct service *service, enum child_kind kind, const Volume__S
         source_check(service->plan, order->peer_address, child->fd);
     else if (kind == CHILD_UPKEEP)
         upkeep_run(service->plan, child->fd);
+    else if (kind == CHILD_MOVE_IN)
+        move_idle_volumes_in(service->plan);
     else
         target_serve(service->plan, socket, child->fd);
     _exit(EXIT_SUCCESS);
@@ -229,6 +246,11 @@ static uint64_t start_all(struct service *service)
     if (now_ms >= service->upkeep_ms && count_children(service, CHILD_UPKEEP, NULL, 0) == 0) {
         service->upkeep_ms = now_ms + LIMIT_STANDBY_ROUND_MS;
         start(service, CHILD_UPKEEP, NULL, -1);
+    }
+    if (now_ms >= service->move_in_ms && has_orders(service->plan, true) &&
+        count_children(service, CHILD_MOVE_IN, NULL, 0) == 0) {
+        service->move_in_ms = now_ms + MOVE_IN_MS;
+        start(service, CHILD_MOVE_IN, NULL, -1);
     }
     due_ms = start_rounds(service, now_ms);
     start_backfills(service, now_ms);

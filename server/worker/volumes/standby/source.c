@@ -48,6 +48,7 @@ static char *round_begin(struct round *round, const Volume__StandbyOrder *order)
     result.volumes = problem ? order->volumes : round->capture.names;
     result.n_volumes = problem ? order->n_volumes : round->capture.count;
     result.target_seq = order->target_seq;
+    result.is_outside_store = round->capture.is_outside_store;
     news.group = order->group;
     news.round = &result;
     news.is_early = round->capture.count == 0;
