@@ -5,6 +5,7 @@ import fcntl
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import sqlite3
@@ -29,8 +30,10 @@ needs_containers = pytest.mark.skipif(not HAS_CONTAINERS, reason="tasks are froz
 MIB = 1 << 20
 EXT4_IOC_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 # It notes its calls. With the file `hang` beside it, it receives the volume `second` and then never ends.
+# While the file `slow` is there, it sends an endless stream.
 BTRFS = f"""#!/bin/sh
 here=$(dirname "$0"); echo "$*" >>"$here/calls"
+case "$*" in *send*) while test -e "$here/slow"; do echo; sleep 0.1; done;; *receive*) if test -e "$here/slow"; then cat >/dev/null; exit 1; fi; esac
 {shutil.which("btrfs")} "$@" || exit
 case "$*" in *receive*/second) if rm "$here/hang" 2>/dev/null; then exec sleep 1000; fi; esac
 """
@@ -174,6 +177,17 @@ def test_sqlite_opens_from_each_state_also_without_managers(pair, tmp_path):
             if number == 0:
                 pair.kill("m1")
     assert sum("-p" not in call.split() for call in pair.calls("send")) == 3
+
+
+@pytest.mark.slow
+def test_a_long_first_copy_shows_its_progress(pair):
+    (pair.path / "bin/slow").touch()
+    serve(pair.ecs, "large", ["large"], "exec sleep 1000")
+    wait_until("it is on its way", lambda: re.search(r"starting, .* sent", pair.volumes("show", "large").stdout))
+    sent = pair.show("large")["standbySentBytes"]
+    wait_until("more is sent", lambda: pair.show("large")["standbySentBytes"] > sent)
+    (pair.path / "bin/slow").unlink()
+    wait_until("it is complete", lambda: (shown := pair.show("large"))["standby"] == "current" and "standbySentBytes" not in shown)
 
 
 def hang_in_a_round(pair, text):

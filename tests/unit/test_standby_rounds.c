@@ -175,7 +175,7 @@ static const char *round_for(enum round_cause cause)
     uint64_t before = loopback_bytes();
 
     message_free((ProtobufCMessage *)news);
-    news = source_round(&source->plan, &source->order, cause);
+    news = source_round(&source->plan, &source->order, cause, -1);
     traffic_bytes = loopback_bytes() - before;
     stop_target(pid);
     return news->round->problem;

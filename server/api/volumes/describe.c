@@ -297,6 +297,8 @@ static int describe_standby(const struct render *render, const Volume__Volume *v
         SET(out, follows_drain, true);
     if (volume->standby && volume->standby->is_outside_store)
         SET(out, standby_needs_restart, true);
+    if (volume->standby && volume->standby->sent_bytes)
+        SET(out, standby_sent_bytes, (int64_t)volume->standby->sent_bytes);
     if (!standby_exists(volume))
         return 0;
     out->standby_copy = (void *)message_new(&operator__volume_copy__descriptor);

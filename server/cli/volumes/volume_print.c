@@ -198,7 +198,11 @@ static char *standby_text(const json_t *volume)
 {
     const json_t *copy = json_object_get(volume, "standbyCopy");
     scope(text_free) char *age = age_text(time_of(copy, "currentAt"));
+    scope(text_free) char *sent = reply_size((uint64_t)reply_number(volume, "standbySentBytes"));
 
+    if (reply_has_text(volume, "standby", "starting") &&
+        json_object_get(volume, "standbySentBytes"))
+        return mem_format("starting, %s sent", sent);
     if (copy)
         return mem_format("%s, %s%s", copy_worker(copy), age,
                           reply_has_text(volume, "standby", "current") ? "" : ", BEHIND");

@@ -170,8 +170,11 @@ static int apply_round_to(struct apply *a, const State__Worker *worker, const ch
     if (!standby || standby->source_seq != worker->seq || standby->target_seq == 0 ||
         standby->target_seq != round->target_seq)
         return r < 0 ? err_up(r) : 0;
+    if (round->sent_bytes && standby->is_target_full) /* Only its end shows whether it fits. */
+        return 0;
     text_set(&standby->problem, round->problem);
     standby->is_target_full = round->is_target_full;
+    standby->sent_bytes = round->sent_bytes < INT64_MAX ? round->sent_bytes : INT64_MAX;
     standby->is_outside_store = round->is_outside_store;
     /* A worker whose clock is ahead must not make its copy look current for longer. */
     if (round->current_ms != 0)

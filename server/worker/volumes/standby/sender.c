@@ -92,6 +92,8 @@ static char *send_frame(struct sender *sender, const uint8_t *content, size_t le
 
     frame_append(&frame, (struct bytes){content, len});
     problem = link_write(sender->link, buffer_bytes(&frame), EXCHANGE_STALL_MS);
+    if (!problem && sender->on_sent)
+        sender->on_sent(sender, len);
     if (!link_has_input(sender->link))
         return link_problem(sender, problem);
     free(problem);

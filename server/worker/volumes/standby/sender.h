@@ -13,6 +13,8 @@ struct sender {
     const Volume__StandbyOrder *order;
     bool is_target_full;    /* By the last answer. */
     bool is_stream_refused; /* btrfs has failed on either side. */
+    /* Unless it is NULL, this is called after each part of a stream. */
+    void (*on_sent)(struct sender *sender, size_t len);
 
     Volume__StepStart start; /* The link borrows these two. */
     Volume__Order peer;

@@ -123,7 +123,8 @@ static bool start(struct service *service, enum child_kind kind, const Volume__S
     if (!child || child->pid != 0)
         return child != NULL;
     if (kind == CHILD_ROUND)
-        (void)framed_write(child->fd, &source_round(service->plan, order, ROUND_STANDING)->base);
+        (void)framed_write(child->fd,
+                           &source_round(service->plan, order, ROUND_STANDING, child->fd)->base);
     else if (kind == CHILD_BACKFILL)
         run_backfill(service->plan, order, child->fd);
     else if (kind == CHILD_SCAN)
@@ -273,7 +274,7 @@ static void handle_news(struct service *service, struct child *child,
 {
     size_t index = find_group(service->plan, news->group, !news->is_receiving);
 
-    if (news->inventory) {
+    if (news->inventory || (news->round && news->round->sent_bytes)) {
         send_to_agent(news);
         return;
     }

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "proto/codec/message.h"
+#include "proto/limits/volumes.h"
 #include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
@@ -14,13 +15,16 @@
 #include "server/worker/volumes/store/snapshot_store.h"
 
 struct round {
-    struct sender sender;
+    struct sender sender; /* First, for report_progress(). */
     enum round_cause cause;
     struct capture capture;
     Volume__StandbyNews *news;
     uint64_t state_ms;
     Volume__RoundAnswer *answer; /* The first one: what the target has. */
     bool has_parent;
+
+    int progress_fd;
+    uint64_t sent_bytes, progress_ms; /* When the next report is due. */
 };
 
 static void round_fini(struct round *round)
@@ -104,6 +108,20 @@ static uint64_t target_newest_ms(const struct round *round)
 
 /* ---- sending */
 
+static void report_progress(struct sender *sender, size_t len)
+{
+    struct round *round = (struct round *)sender;
+    Volume__RoundResult *result = round->news->round;
+
+    round->sent_bytes += len;
+    if (clock_steady_ms() < round->progress_ms)
+        return;
+    round->progress_ms = clock_steady_ms() + LIMIT_STANDBY_ROUND_MS;
+    result->sent_bytes = round->sent_bytes;
+    (void)framed_write(round->progress_fd, &round->news->base);
+    result->sent_bytes = 0;
+}
+
 /* If the answer is lost, the target has either the parent or the new state, so both are marked. */
 static char *send_states(struct round *round, bool is_incremental)
 {
@@ -114,12 +132,16 @@ static char *send_states(struct round *round, bool is_incremental)
     start.state_ms = round->state_ms;
     start.parents_ms = mem_new_array(uint64_t, capture->count);
     start.n_parents_ms = capture->count;
+    round->sent_bytes = 0;
+    round->progress_ms = clock_steady_ms() + LIMIT_STANDBY_ROUND_MS;
     for (size_t i = 0; i < capture->count; i++) {
         start.parents_ms[i] = is_incremental
                                   ? sender_find_parent(&round->sender, capture->names[i],
                                                        round->state_ms, round->answer->held[i])
                                   : 0;
         round->has_parent |= start.parents_ms[i] != 0;
+        if (start.parents_ms[i] == 0 && round->progress_fd >= 0)
+            round->sender.on_sent = report_progress;
         (void)states_set_mark(capture->dir, capture->names[i], MARK_SHARED, start.parents_ms[i]);
         (void)states_set_mark(capture->dir, capture->names[i], MARK_SENT, round->state_ms);
     }
@@ -218,9 +240,11 @@ static char *lock_and_run(struct round *round)
 }
 
 Volume__StandbyNews *source_round(const Volume__StandbyPlan *plan,
-                                  const Volume__StandbyOrder *order, enum round_cause cause)
+                                  const Volume__StandbyOrder *order, enum round_cause cause,
+                                  int progress_fd)
 {
-    scope(round_fini) struct round round = {.sender.plan = plan, .cause = cause};
+    scope(round_fini) struct round round = {
+        .sender.plan = plan, .cause = cause, .progress_fd = progress_fd};
     char *problem = round_begin(&round, order);
 
     if (!problem) {

@@ -11,10 +11,12 @@ enum round_cause {
     ROUND_FINISH, /* The same, and the target keeps the state, so that it is there for INSTALL. */
 };
 
-/* Run one round for the order's group, which need not be in the plan. The caller frees the
+/* Run one round for the order's group, which need not be in the plan. While it sends a whole
+ * volume, it writes volume.StandbyNews to `progress_fd`, unless that is -1. The caller frees the
  * result. */
 Volume__StandbyNews *source_round(const Volume__StandbyPlan *plan,
-                                  const Volume__StandbyOrder *order, enum round_cause cause);
+                                  const Volume__StandbyOrder *order, enum round_cause cause,
+                                  int progress_fd);
 
 /* Write a volume.StandbyNews to `fd` for each of the plan's groups that has changed. */
 void source_scan(const Volume__StandbyPlan *plan, int fd);

@@ -46,7 +46,8 @@ char *state_step_send(const struct step *step, uint64_t *out_state_ms)
     order.peer_key = job->peer_key;
     order.port = job->port;
     for (int attempt = 1;; attempt++) {
-        scope(message_free) ProtobufCMessage *message = &source_round(&plan, &order, cause)->base;
+        scope(message_free) ProtobufCMessage *message =
+            &source_round(&plan, &order, cause, -1)->base;
         const Volume__StandbyNews *news = (const Volume__StandbyNews *)message;
         const Volume__RoundResult *result = news->round;
 
