@@ -148,6 +148,20 @@ def test_with_the_tag_a_writer_that_is_cut_off_ends_before_its_successor_starts(
     assert second > 0 and [line.number for line in lines[second:]] == list(range(lines[second].number, lines[-1].number + 1))
 
 
+@pytest.mark.slow
+def test_an_isolated_worker_gets_no_states_until_it_is_healed(lab, writers):
+    writer = writers("isolated")
+    writer.wait_copied()
+    standby = writer.standby()
+    lab.cais("inject", "isolate", standby)
+    since = time.time()
+    wait_until("a round has timed out", lambda: any(
+        "volume.round_failed volume=isolated" in line and "timed out" in line for line in (lab.directory / writer.worker() / "log").read_text().splitlines()))
+    assert max(int(path.name) for path in (lab.directory / standby).glob("store/states/isolated-data/*")) < since * 1000
+    wait_all_back(lab)
+    writer.wait_copied()
+
+
 def test_a_deleted_volume_comes_back_and_a_return_to_an_earlier_state_can_be_undone(lab, writers):
     def states():
         listed = json.loads(writer.cais("volumes", "history", "undone-data", "--json"))["states"]

@@ -5,6 +5,7 @@
 
 #include "server/base/mem.h"
 #include "server/lab/daemon.h"
+#include "server/lab/network/nodes/standby_ports.h"
 #include "server/system/log.h"
 
 enum { POLL_INTERVAL_MS = 100 };
@@ -13,6 +14,7 @@ struct traffic {
     struct daemon *daemon;
     struct conditions *conditions;
     struct traffic_back_end back_ends[TRAFFIC_PATHS]; /* All zeroes if none is attached. */
+    bool filters_standbys;
     uv_timer_t timer;             /* Polls for new tasks while any traffic is impaired. */
     struct buffer notified_tasks; /* Ids of the tasks that the back ends were last notified of. */
 };
@@ -53,6 +55,7 @@ static char *notify_back_ends(struct traffic *traffic)
         if (!first)
             first = steal(problem);
     }
+    standby_ports_update(traffic->daemon, &traffic->filters_standbys);
     return first;
 }
 
@@ -69,6 +72,8 @@ static void poll_tasks(uv_timer_t *timer)
     list_tasks(&traffic->daemon->inventory, &tasks);
     if (strcmp(buffer_text(&tasks), buffer_text(&traffic->notified_tasks)) != 0)
         free(notify_back_ends(traffic));
+    else
+        standby_ports_update(traffic->daemon, &traffic->filters_standbys);
 }
 
 /* ---- what a rule affects */
