@@ -163,10 +163,6 @@ def test_an_isolated_worker_gets_no_states_until_it_is_healed(lab, writers):
 
 
 def test_a_deleted_volume_comes_back_and_a_return_to_an_earlier_state_can_be_undone(lab, writers):
-    def states():
-        listed = json.loads(writer.cais("volumes", "history", "undone-data", "--json"))["states"]
-        return sorted({each for kept in listed for each in kept["times"]})
-
     def path():
         return lab.directory / writer.worker() / "volumes/undone-data"
 
@@ -185,28 +181,27 @@ def test_a_deleted_volume_comes_back_and_a_return_to_an_earlier_state_can_be_und
     writer.cais("volumes", "restore", "undone-data", "--to", before_mistake)
     assert last_number(path()) == written
 
-    kept = states()
     wait_until("a later second has begun", lambda: time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()) > before_mistake)
     (path() / "mistake").touch()
+    since = time_text((path() / "mistake").stat().st_ctime - 0.002)
     writer.cais("volumes", "restore", "undone-data", "--to", before_mistake)
     assert not (path() / "mistake").exists() and last_number(path()) == written
-    newest = wait_until("the replaced data is listed", lambda: (now := states())[-1] > kept[-1] and now[-1])
-    writer.cais("volumes", "restore", "undone-data", "--to", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(newest)))
+    newest = wait_until("the replaced data is listed", lambda: max(
+        (state for state, is_abandoned in abandoned_states(writer).items() if is_abandoned and state > since), default=None))
+    writer.cais("volumes", "restore", "undone-data", "--to", newest)
     assert (path() / "mistake").exists()
 
 
 def test_a_group_returns_from_one_instant_whose_name_outlasts_the_removal_of_its_copies(lab, writers):
-    def states(volume):
-        return {line.split()[0] for line in writer.cais("volumes", "history", volume).splitlines() if line[0].isdigit()}
+    def states(volume, ending=""):
+        return {line.split()[0] for line in writer.cais("volumes", "history", volume).splitlines() if line[0].isdigit() and line.endswith(ending)}
 
-    def newest_after(before):
+    def newest_after(before, ending=""):
         def newest():
-            return [max(states(volume), default="") for volume in writer.volumes]
+            data, log = (max(states(volume, ending), default="") for volume in writer.volumes)
+            return data == log and data > before and data
 
-        wait_until("both volumes list a new state", lambda: min(newest()) > before)
-        data, log = newest()
-        assert data == log
-        return data
+        return wait_until("both volumes list the same new state", newest)
 
     def return_to(state):
         assert writer.cais("volumes", "restore", "paired-data", "--to", state).count(f"is restored to its state of {state}") == 2
@@ -229,7 +224,7 @@ def test_a_group_returns_from_one_instant_whose_name_outlasts_the_removal_of_its
     written = time.time()
     wait_until("the return is clearly later", lambda: time.time() > written + 0.2)
     assert return_to(last) == [False, True]
-    undo = newest_after(time_text(written - 0.05))
+    undo = newest_after(time_text(written - 0.05), ending="yes")  # It is abandoned.
     assert return_to(undo) == [True, True]
     assert listed <= states("paired-data")
 

@@ -33,13 +33,12 @@ void retention_judge(struct retained_state *states, size_t count, uint64_t unord
     for (size_t i = count; i-- > 0;) {
         struct retained_state *state = &states[i];
         bool is_newest = i == count - 1;
-        bool is_first = i == 0 && end_ms < state->ms + RETENTION_DAY_MS;
 
         if (has_expired)
             state->reason = RETAIN_NOT;
         else if (is_newest && unordered_ms)
             state->reason = RETAIN_KEPT;
-        else if (is_first || is_periodic(state->ms, until_ms, end_ms))
+        else if (is_periodic(state->ms, until_ms, end_ms))
             state->reason = RETAIN_PERIODIC;
         else
             state->reason = is_newest || state->is_shared ? RETAIN_FOR_ROUNDS : RETAIN_NOT;

@@ -17,8 +17,8 @@
 enum retention_reason {
     RETAIN_NOT,
     RETAIN_FOR_ROUNDS, /* The newest, or shared with the peer. The next round replaces it. */
-    RETAIN_PERIODIC,   /* The first, or the newest before a recent minute, hour or day. */
-    RETAIN_KEPT,       /* The last data before a removal, a move or a return to an earlier state. */
+    RETAIN_PERIODIC,   /* The newest before a recent minute, hour or day. */
+    RETAIN_KEPT,       /* The first state, or the last before a removal, a move or a return. */
 };
 
 struct retained_state {

@@ -22,6 +22,7 @@ struct round {
     uint64_t state_ms;
     Volume__RoundAnswer *answer; /* The first one: what the target has. */
     bool has_parent;
+    bool is_first; /* A volume has no state yet. Both workers keep this round's for a week. */
 
     int progress_fd;
     uint64_t sent_bytes, progress_ms; /* When the next report is due. */
@@ -78,7 +79,7 @@ static char *offer(struct round *round, bool is_check)
     message.volumes = round->capture.names;
     message.n_volumes = round->capture.count;
     message.is_check = is_check;
-    message.keeps = round->cause == ROUND_FINISH;
+    message.keeps = round->cause == ROUND_FINISH || round->is_first;
     message_free((ProtobufCMessage *)steal(round->answer));
     return sender_offer(&round->sender, &message, &round->answer);
 }
@@ -194,6 +195,14 @@ static char *provide_state(struct round *round)
     return capture_take(&round->capture, target_newest_ms(round), &round->state_ms);
 }
 
+static bool has_new_volume(const struct capture *capture)
+{
+    for (size_t i = 0; i < capture->count; i++)
+        if (states_newest(capture->dir, capture->names[i]) == 0)
+            return true;
+    return false;
+}
+
 /* The state is taken even if the target cannot be reached. */
 static char *run_locked(struct round *round)
 {
@@ -203,10 +212,13 @@ static char *run_locked(struct round *round)
     uint64_t started_ms;
     char *problem;
 
+    round->is_first = has_new_volume(capture);
     if (has_peer && !unreachable)
         unreachable = offer(round, false);
     started_ms = clock_wall_ms();
     problem = provide_state(round);
+    for (size_t i = 0; !problem && round->is_first && i < capture->count; i++)
+        problem = state_keep(capture->dir, capture->names[i], round->state_ms);
     if (problem || unreachable || !has_peer)
         return problem ? problem : steal(unreachable);
     if (!target_is_current(round))
