@@ -471,6 +471,7 @@ TEST(a_full_disk_costs_optional_states_but_not_the_standby_copy)
     kept_ms = news->state_ms;
     shell("echo 2 >>a/volumes/log/lines");
     ms = copy();
+    ck_assert(state_delete(a->dir, "data", kept_ms) && state_delete(a->dir, "log", kept_ms));
     ck_assert_uint_eq(tidy_and_count_histories(b), 2);
     shell("for w in a b; do fallocate -l $(($(stat -fc '%a * %S' $w) - 3000000)) $w/filler; "
           "sync -f $w; done; echo 3 >>a/volumes/log/lines");
@@ -493,7 +494,7 @@ TEST(a_full_disk_costs_optional_states_but_not_the_standby_copy)
 static uint64_t supersede_a(void)
 {
     copy();
-    shell("echo unsent >a/volumes/data/small; sync -f a");
+    shell("mkdir a/tasks; echo unsent >a/volumes/data/small; sync -f a");
     fail_over(b, 1, "data");
     fail_over(b, 2, "log");
     order_group(b, a);

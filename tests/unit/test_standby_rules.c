@@ -77,7 +77,7 @@ static const struct {
      0,
      AT(9, 5, 3),
      "-kp"},
-    {"a peer's clock is ahead", {{.ms = AT(9, 6, 1)}, {.ms = AT(9, 6, 2)}}, 0, AT(9, 5, 3), "-r"},
+    {"a peer's clock is ahead", {{.ms = AT(9, 6, 1)}, {.ms = AT(9, 6, 2)}}, 0, AT(9, 5, 3), "pr"},
     {"without an order, nothing ages",
      {{.ms = AT(2, 4, 30)}, {.ms = AT(2, 5, 30)}},
      AT(2, 5, 40),

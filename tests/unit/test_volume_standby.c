@@ -569,7 +569,7 @@ TEST(a_return_abandons_the_later_states_until_it_is_undone)
     w.now_ms += MINUTE_MS;
     call("RestoreVolume", "{'name':'data','time':10800}");
     complete_step_of("data");
-    ck_assert_lacks(read_json("ListVolumeStates", "{}"), "abandonedTimes");
+    ck_assert_contains(read_json("ListVolumeStates", "{}"), "'abandonedTimes':[]");
 }
 
 #define LINE(at, worker, parent, state)                                                            \
