@@ -11,6 +11,7 @@
 #include "server/system/log.h"
 #include "server/worker/check.h"
 #include "server/worker/images/prefetch.h"
+#include "server/worker/leader_clock.h"
 #include "server/worker/oci/oci_choice.h"
 #include "server/worker/usage.h"
 
@@ -19,8 +20,7 @@ enum {
     INTERVAL_MS = 10000,
     MIN_INTERVAL_MS = 500,
     TIMEOUT_MS = 5000,
-    SKEW_REPORT_MS = 5000, /* A larger difference from the leader's clock is reported. */
-    SKEW_CLEAR_MS = 4000,  /* The report is cleared once the difference falls below this. */
+    SKEW_CLEAR_MS = 4000, /* A wrong clock is right again once it differs by less than this. */
 };
 
 struct meter {
@@ -68,12 +68,13 @@ static void notify_health(struct meter *meter)
  * while the clock drifts: every change to it is replicated to all managers. */
 static void check_clock_skew(struct meter *meter, uint64_t leader_ms)
 {
-    int64_t ahead_ms =
-        clock_ahead_ms(clock_wall_ms(), clock_steady_ms() - meter->reported_ms, leader_ms);
+    const uint64_t now_ms = clock_wall_ms();
+    int64_t ahead_ms = clock_ahead_ms(now_ms, clock_steady_ms() - meter->reported_ms, leader_ms);
     uint64_t skew_ms = ahead_ms < 0 ? -(uint64_t)ahead_ms : (uint64_t)ahead_ms;
-    bool is_off = skew_ms > (meter->clock_problem ? SKEW_CLEAR_MS : SKEW_REPORT_MS);
+    bool is_off = skew_ms > (meter->clock_problem ? SKEW_CLEAR_MS : LEADER_CLOCK_SKEW_MS);
     const char *side = ahead_ms < 0 ? "behind" : "ahead of";
 
+    leader_clock_note(meter->dir, now_ms - (uint64_t)ahead_ms);
     if (is_off && !meter->clock_problem)
         log_warning("worker.clock_off ahead_ms=%" PRId64
                     " help=\"the clock differs from the leader's: synchronize the clocks of all "

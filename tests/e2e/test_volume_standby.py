@@ -65,6 +65,20 @@ def test_a_drain_and_a_shutdown_move_both_volumes_to_another_zone_and_lose_nothi
     assert [lost for lost, _, _ in writer.starts()] == [0, 0]
 
 
+def test_a_workers_wrong_clock_does_not_misdate_states(lab, writers):
+    writer = writers("dated")
+    writer.wait_copied()
+    worker = writer.worker()
+    wait_until("it knows the leader's time", (lab.directory / worker / "leader-clock").exists)
+    lab.cais("inject", "clock-ahead", worker, "2h")
+    writer.wait_copied()
+    lab.cais("heal")
+    writer.stop()
+    writer.cais("volumes", "remove", "dated-data", "--yes")
+    listed = json.loads(writer.cais("volumes", "history", "dated-data", "--json"))["states"]
+    assert max(each for kept in listed for each in kept["times"]) <= time.time()
+
+
 def test_a_service_waits_for_its_dead_machine_until_the_command_that_it_shows(lab, writers):
     writer = writers("asked")
     writer.wait_copied()

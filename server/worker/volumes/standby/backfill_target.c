@@ -9,7 +9,7 @@
 
 #include "proto/limits/volumes.h"
 #include "server/base/mem.h"
-#include "server/system/clock.h"
+#include "server/worker/leader_clock.h"
 #include "server/worker/volumes/file_systems.h"
 #include "server/worker/volumes/standby/receiver.h"
 #include "server/worker/volumes/store/subvolume.h"
@@ -61,7 +61,7 @@ const Volume__HeldState *backfill_choose(const char *dir, const Volume__RoundOff
     for (size_t i = 0; !problem && i < offer->n_earlier && count < LIMIT_HISTORY_STATES; i++)
         if (offer->earlier[i]->ms < copy_ms && insert(&states, offer->earlier[i]))
             missing[count++] = offer->earlier[i];
-    retention_judge(states.items, states.count, 0, clock_wall_ms());
+    retention_judge(states.items, states.count, 0, leader_clock_ms(dir));
     for (size_t i = 0; i < count; i++)
         if (retention_is_listed(&states.items[position_of(&states, missing[i]->ms)]))
             return missing[i];
@@ -86,7 +86,7 @@ char *backfill_receive(struct link *link, const char *dir, const char *name,
         return mem_format("cannot create %s: %s", jail, strerror(errno));
     problem = file_systems_isolate_mounts();
     if (!problem && state->kept_ms)
-        problem = state_keep_since(dir, name, state->ms, MIN(state->kept_ms, clock_wall_ms()));
+        problem = state_keep_since(dir, name, state->ms, MIN(state->kept_ms, leader_clock_ms(dir)));
     if (!problem)
         problem = receiver_run(link, &receipt, out_has_refused);
     subvolume_delete_all(jail);

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "server/base/mem.h"
-#include "server/system/clock.h"
+#include "server/worker/leader_clock.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/rebuild.h"
 #include "server/worker/volumes/standby/draft.h"
@@ -113,7 +113,7 @@ static char *take_together(const struct capture *capture, const struct round_dra
 
 char *capture_take(const struct capture *capture, uint64_t after_ms, uint64_t *out_ms)
 {
-    uint64_t own_ms = newest_ms(capture), now_ms = clock_wall_ms();
+    uint64_t own_ms = newest_ms(capture), now_ms = leader_clock_ms(capture->dir);
     uint64_t last_ms = MAX(own_ms, after_ms);
     const struct round_draft draft = {capture->dir, capture->names, capture->count,
                                       MAX(now_ms, last_ms + 1)};

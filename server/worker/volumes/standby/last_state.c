@@ -9,7 +9,7 @@
 
 #include "server/base/mem.h"
 #include "server/base/text.h"
-#include "server/system/clock.h"
+#include "server/worker/leader_clock.h"
 #include "server/worker/volumes/standby/states.h"
 #include "server/worker/volumes/store/snapshot_store.h"
 #include "server/worker/volumes/sync/local_users.h"
@@ -21,14 +21,14 @@
 /* ---- the time of the data */
 
 /* The subvolume's own time of change would also count reads, and recovery after a power cut. */
-static uint64_t written_ms(const char *path)
+static uint64_t written_ms(const char *dir, const char *path)
 {
     struct state_info info;
     uint64_t ms = written_last_ms(path);
 
     if (state_read_info(path, &info))
         ms = MAX(ms, info.created_ms);
-    return MIN(ms, clock_wall_ms());
+    return MIN(ms, leader_clock_ms(dir));
 }
 
 /* Return the time of the copy's newest state, or 0. A superseded copy does not stem from those that
@@ -58,7 +58,7 @@ static uint64_t needed_ms(const char *dir, const char *name, uint64_t newest_ms,
 
     if (!path || state_is_current(dir, name, newest_ms, path))
         return MAX(ms, newest_ms);
-    data_ms = written_ms(path);
+    data_ms = written_ms(dir, path);
     ms = MAX(ms, data_ms);
     ms = MAX(ms, newest_ms + 2); /* A round may be taking the one after the newest. */
     while (state_is_received(dir, name, ms))
@@ -179,7 +179,7 @@ uint64_t last_state_note_superseded(const char *dir, const char *name)
     newest_ms = newest_of_copy(dir, name, live_path);
     if (newest_ms)
         free(state_keep(dir, name, newest_ms));
-    since_ms = clock_wall_ms();
+    since_ms = leader_clock_ms(dir);
     (void)states_set_mark(dir, name, MARK_SUPERSEDED, since_ms);
     return since_ms;
 }

@@ -8,6 +8,7 @@
 #include "server/base/mem.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
+#include "server/worker/leader_clock.h"
 #include "server/worker/volumes/standby/capture.h"
 #include "server/worker/volumes/standby/framed.h"
 #include "server/worker/volumes/standby/last_state.h"
@@ -215,7 +216,7 @@ static char *run_locked(struct round *round)
     round->is_first = has_new_volume(capture);
     if (has_peer && !unreachable)
         unreachable = offer(round, false);
-    started_ms = clock_wall_ms();
+    started_ms = leader_clock_ms(capture->dir);
     problem = provide_state(round);
     for (size_t i = 0; !problem && round->is_first && i < capture->count; i++)
         problem = state_keep(capture->dir, capture->names[i], round->state_ms);
@@ -307,7 +308,7 @@ static bool confirm(struct round *round, char **failure)
 void source_check(const Volume__StandbyPlan *plan, const char *peer_address, int fd)
 {
     scope(round_fini) struct round round = {.sender.plan = plan};
-    uint64_t started_ms = clock_wall_ms();
+    uint64_t started_ms = leader_clock_ms(plan->dir);
     scope(text_free) char *failure = states_flush(plan->dir);
 
     for (size_t i = 0; i < plan->n_orders; i++) {

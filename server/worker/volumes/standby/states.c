@@ -15,6 +15,7 @@
 #include "server/base/mem.h"
 #include "server/base/number.h"
 #include "server/system/clock.h"
+#include "server/worker/leader_clock.h"
 #include "server/worker/runtime/tree.h"
 #include "server/worker/volumes/standby/draft.h"
 #include "server/worker/volumes/store/snapshot_store.h"
@@ -126,7 +127,7 @@ char *state_take(const char *dir, const char *name, uint64_t ms, const char *liv
 
 char *state_keep(const char *dir, const char *name, uint64_t ms)
 {
-    return state_keep_since(dir, name, ms, clock_wall_ms());
+    return state_keep_since(dir, name, ms, leader_clock_ms(dir));
 }
 
 char *state_keep_since(const char *dir, const char *name, uint64_t ms, uint64_t since_ms)
@@ -198,7 +199,7 @@ void states_judge(const char *dir, const char *name, struct states *states)
         state->is_shared = state->ms == shared_ms || state->ms == sent_ms;
     }
     retention_judge(states->items, states->count, states_mark(dir, name, MARK_UNORDERED),
-                    clock_wall_ms());
+                    leader_clock_ms(dir));
 }
 
 void states_fini(struct states *states)

@@ -8,9 +8,9 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/model/task/volume_name.h"
-#include "server/system/clock.h"
 #include "server/system/log.h"
 #include "server/system/program.h"
+#include "server/worker/leader_clock.h"
 #include "server/worker/volumes/standby/backfill_target.h"
 #include "server/worker/volumes/standby/budget.h"
 #include "server/worker/volumes/standby/framed.h"
@@ -74,7 +74,7 @@ static void keep_last_data(const char *dir, const char *name, uint64_t since_ms)
 {
     scope(text_free) char *live_path = state_live_path(dir, name);
 
-    if (clock_wall_ms() < since_ms + RETENTION_HOUR_MS && last_state_is_due(dir, name))
+    if (leader_clock_ms(dir) < since_ms + RETENTION_HOUR_MS && last_state_is_due(dir, name))
         free(last_state_keep(dir, name, live_path));
 }
 
@@ -84,7 +84,7 @@ static void keep_unordered(const char *dir, const char *name, uint64_t unordered
 
     if (newest_ms && !unordered_ms) /* It is listed from now on, so no later state replaces it. */
         free(state_keep(dir, name, newest_ms));
-    keep_last_data(dir, name, unordered_ms ? unordered_ms : clock_wall_ms());
+    keep_last_data(dir, name, unordered_ms ? unordered_ms : leader_clock_ms(dir));
 }
 
 /* A volume that is locked has a round, which prunes it. */
@@ -94,7 +94,7 @@ static char *tidy(const Volume__StandbyPlan *plan, struct history *history)
     const Volume__StandbyOrder *order = order_of(plan, name);
     scope(states_unlock) struct state_locks locks = {0};
     scope(text_free) char *busy = states_lock(dir, &history->name, 1, 0, &locks);
-    uint64_t now_ms = clock_wall_ms(), unordered_ms = states_mark(dir, name, MARK_UNORDERED);
+    uint64_t now_ms = leader_clock_ms(dir), unordered_ms = states_mark(dir, name, MARK_UNORDERED);
     char *problem;
 
     if (!order)
