@@ -157,6 +157,12 @@ def follow_the_cluster(lab, inside):
     names.delete_namespace(Id=operation["Operation"]["Targets"]["NAMESPACE"])
     wait_until("the domain is outside again", lambda: inside.addresses("own.example.org") == ["192.0.2.1"])
 
+    other = lab.client(service="ec2").create_vpc(CidrBlock="10.8.0.0/16")["Vpc"]["VpcId"]
+    names.create_private_dns_namespace(Name="theirs.shop", Vpc=other)
+    names.create_private_dns_namespace(Name="ours.example.org", Vpc=vpc_id)
+    wait_until("the worker knows both", lambda: "SOA" in inside.dig("ours.example.org"))
+    assert "status: NXDOMAIN" in inside.dig("theirs.shop", "SOA")
+
 
 def resolve_hosted_zones(lab, inside, outside, web, image):
     api, ec2 = lab.client(service="route53"), lab.client(service="ec2")

@@ -54,6 +54,7 @@ class Cluster:
         service = cloud_map.create_service(Name="payroll", NamespaceId=cloud_map.list_namespaces()["Namespaces"][0]["Id"],
                                            DnsConfig={"DnsRecords": [{"Type": "A", "TTL": 1}]})["Service"]["Id"]
         cloud_map.register_instance(ServiceId=service, InstanceId="one", Attributes={"AWS_INSTANCE_IPV4": "10.1.2.3"})
+        cloud_map.create_private_dns_namespace(Name="any.local", Vpc="any")
         return "payroll.shop.local", *(elb.create_load_balancer(Name=name, Scheme=scheme)["LoadBalancers"][0]["DNSName"]
                                        for name, scheme in (("inner", "internal"), ("outer", "internet-facing")))
 
@@ -136,7 +137,9 @@ def test_only_the_cluster_and_listed_resolvers_get_private_names(site, cluster):
         assert cluster.resolve(name) == cluster.resolve(name, "+tcp") == cluster.resolve(name, on=site.machines["b"]) == "REFUSED"
         assert cluster.resolve(name, on=cluster.machine) == "NOERROR"
     guide.shell(site.machines["b"], re.search(r"cais setup worker --join.*", cluster.invitation)[0] + " --runtime hollow --no-balancer")
-    wait_until("a worker's machine gets them", lambda: cluster.resolve(private[0], on=site.machines["b"]) == "NOERROR")
+    wait_until("a worker's machine gets what every task does", lambda: cluster.resolve(private[1], on=site.machines["b"]) == "NOERROR")
+    assert cluster.resolve("any.local", "SOA", on=site.machines["b"]) == "NOERROR"
+    assert cluster.resolve(private[0], on=site.machines["b"]) == "REFUSED", "tasks of other VPCs have that address too"
 
     cluster.cais("settings set dns-clients=192.168.1.0/30")
     assert {cluster.resolve(name) for name in private} == {"NOERROR"}

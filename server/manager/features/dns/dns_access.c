@@ -24,7 +24,8 @@ struct dns_access {
     struct outsiders *outsiders;
     struct cidr *own; /* The addresses of the cluster's machines and tasks. */
     size_t own_count;
-    uint64_t expires_ms; /* Of `own`. */
+    size_t taskless_count; /* No task arrives with one of the first so many. */
+    uint64_t expires_ms;   /* Of `own`. */
 };
 
 struct dns_access *dns_access_new(struct live_managers *managers, struct outsiders *outsiders)
@@ -65,19 +66,23 @@ static void read_own(struct dns_access *access, struct txn *txn)
     const State__Worker *worker;
 
     access->own_count = 0;
+    for (size_t i = 0; i < member_count; i++)
+        if (live_managers_is_self(access->managers, members[i].id))
+            add_own(access, members[i].host);
+    while (scan_next(&floating, &record))
+        add_own(access, record->address ?: "");
+    access->taskless_count = access->own_count;
     add_own(access, VPC_ADDRESSES);
     add_own(access, VPC_IPV6_ADDRESSES);
     for (size_t i = 0; i < member_count; i++)
         add_own(access, members[i].host);
-    while (scan_next(&floating, &record))
-        add_own(access, record->address ?: "");
     while (scan_next(&scan, &worker))
         if (worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE)
             add_own(access, worker->address);
 }
 
 bool dns_access_admits(struct dns_access *access, struct txn *txn, uint64_t now_ms,
-                       const struct sockaddr *client)
+                       const struct sockaddr *client, bool is_of_vpc)
 {
     const struct cidr address = outsider_address(client);
 
@@ -87,7 +92,7 @@ bool dns_access_admits(struct dns_access *access, struct txn *txn, uint64_t now_
         read_own(access, txn);
         access->expires_ms = now_ms + CACHE_MS;
     }
-    for (size_t i = 0; i < access->own_count; i++)
+    for (size_t i = 0; i < (is_of_vpc ? access->taskless_count : access->own_count); i++)
         if (cidr_covers(&access->own[i], &address))
             return true;
     if (!outsiders_admit(access->outsiders, OUTSIDER_DNS, client))

@@ -126,12 +126,12 @@ static void resolution_fini(struct resolution *resolution)
 
 /* ---- resolving the name */
 
-static bool gets_private_names(const struct resolution *resolution)
+static bool gets_private_name(const struct resolution *resolution, bool is_of_vpc)
 {
     const struct dns_client *client = &resolution->answerer->client;
 
-    return !client->access ||
-           dns_access_admits(client->access, resolution->txn, resolution->now_ms, client->address);
+    return !client->access || dns_access_admits(client->access, resolution->txn, resolution->now_ms,
+                                                client->address, is_of_vpc);
 }
 
 /* Find the longest namespace that contains the name. *out_rest is set to the part of the name
@@ -142,7 +142,8 @@ static int find_namespace(struct resolution *resolution, char **out_rest)
     int r;
 
     while ((r = table_namespace_by_name(resolution->txn, at, &resolution->zone_record)) >= 0) {
-        if (r == 0 && resolution->zone_record->dns && gets_private_names(resolution))
+        if (r == 0 && resolution->zone_record->dns &&
+            gets_private_name(resolution, *resolution->zone_record->vpc_id))
             break;
         state__namespace__free_unpacked(steal(resolution->zone_record), NULL);
         at = strchr(at, '.');
@@ -751,7 +752,7 @@ static int look_up(struct resolution *resolution, struct buffer *out)
                 ? dns_name_is_internal(resolution->txn, resolution->name, &is_internal)
                 : 0;
 
-    if (is_internal && !gets_private_names(resolution)) {
+    if (is_internal && !gets_private_name(resolution, false)) {
         answer_with_rcode(resolution, LDNS_RCODE_REFUSED, out);
         return 0;
     }

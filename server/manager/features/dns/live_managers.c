@@ -62,6 +62,11 @@ void live_managers_set_connected(struct live_managers *live, uint64_t id, bool i
     pthread_mutex_unlock(&live->lock);
 }
 
+bool live_managers_is_self(const struct live_managers *live, uint64_t id)
+{
+    return id == live->self;
+}
+
 size_t live_managers_members(struct live_managers *live, struct member out[LIMIT_MANAGERS])
 {
     size_t count;

@@ -20,6 +20,8 @@ void live_managers_set_members(struct live_managers *live, const struct member *
                                size_t count);
 void live_managers_set_connected(struct live_managers *live, uint64_t id, bool is_connected);
 
+bool live_managers_is_self(const struct live_managers *live, uint64_t id);
+
 /* Copy all members, alive or not, and return their number. Accepts NULL. */
 size_t live_managers_members(struct live_managers *live, struct member out[LIMIT_MANAGERS]);
 

@@ -74,17 +74,19 @@ static void resolve(void *context, struct name_request *request, struct bytes me
 {
     struct name_server *server = context;
     bool is_ours = name_sources_is_ours(server->sources, &request->query, request->vpc_id);
+    bool is_foreign =
+        is_ours && name_sources_is_foreign(server->sources, &request->query, request->vpc_id);
     uint32_t address = is_ours ? name_sources_find_virtual(server->sources, &request->query)
                                : name_sources_find_container(server->sources, request);
     char text[CIDR_TEXT_BYTES];
 
-    if (address)
+    if (address && !is_foreign)
         member_names_answer(request, ipv4_print(address, text));
     else if (name_sources_is_hosted(server->sources, &request->query, request->vpc_id))
         hosted_names_resolve(&server->loop, server->cluster, server->sources, request);
-    else if (is_ours)
+    else if (is_ours && !is_foreign)
         cluster_names_resolve(server->cluster, request, uv_now(&server->loop));
-    else if (aws_names_is_forbidden(server->dir, request))
+    else if (is_foreign || aws_names_is_forbidden(server->dir, request))
         name_request_fail(request, DNS_NXDOMAIN);
     else
         forwarding_begin(&server->loop, name_sources_upstreams(server->sources), request, message);

@@ -88,6 +88,28 @@ bool name_sources_is_ours(struct name_sources *sources, const struct dns_query *
     return sources->layout && has_domain_of(sources->layout, query, vpc_id);
 }
 
+/* Return the greater of `len` and the length of the domain, if that has the name. */
+static size_t longer_match(size_t len, const struct dns_query *query, const char *domain)
+{
+    return strlen(domain) > len && dns_query_is_in(query, domain) ? strlen(domain) : len;
+}
+
+bool name_sources_is_foreign(const struct name_sources *sources, const struct dns_query *query,
+                             const char *vpc_id)
+{
+    const Network__Layout *layout = sources->layout;
+    size_t own_len = 0, foreign_len = 0;
+
+    for (size_t i = 0; i < layout->n_domains; i++)
+        own_len = longer_match(own_len, query, layout->domains[i]);
+    for (size_t i = 0; vpc_id && i < layout->n_vpc_domains; i++) {
+        size_t *len = text_equals(vpc_id, layout->vpc_domains[i]->vpc_id) ? &own_len : &foreign_len;
+
+        *len = longer_match(*len, query, layout->vpc_domains[i]->name);
+    }
+    return foreign_len > own_len;
+}
+
 bool name_sources_is_hosted(const struct name_sources *sources, const struct dns_query *query,
                             const char *vpc_id)
 {

@@ -38,6 +38,11 @@ bool name_sources_is_ours(struct name_sources *sources, const struct dns_query *
 bool name_sources_is_hosted(const struct name_sources *sources, const struct dns_query *query,
                             const char *vpc_id);
 
+/* Return whether the managers would answer from another VPC's namespace, which is inside a domain
+ * that the task sees. Call it after name_sources_is_ours() has returned true. */
+bool name_sources_is_foreign(const struct name_sources *sources, const struct dns_query *query,
+                             const char *vpc_id);
+
 /* Return the virtual address that an A or AAAA query names, or 0. Call it after
  * name_sources_is_ours() has returned true. */
 uint32_t name_sources_find_virtual(const struct name_sources *sources,
