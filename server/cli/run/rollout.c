@@ -166,6 +166,18 @@ static char *url_of(const struct serving *serving)
                       serving->port);
 }
 
+/* Only the managers' DNS knows a load balancer's name. Return the URL at one of its addresses, or
+ * NULL if it has none or the caller may not list them. The caller frees the result. */
+static char *numeric_url_of(const struct serving *serving)
+{
+    struct web_calls quiet = {.contact = serving->calls.contact};
+    json_auto_t *listed = web_call(&quiet, "Cais.ListAddresses",
+                                   json_pack("{s:s}", "loadBalancer", serving->serve->name), NULL);
+    const char *address = json_string_value(web_first(listed, "servedAt"));
+
+    return address ? mem_format("http://%s:%ld", address, serving->port) : NULL;
+}
+
 /* `runs` is false if the command did not wait for the tasks. */
 static enum rollout_outcome print_address(const struct serving *serving, bool runs,
                                           json_int_t count)
@@ -173,12 +185,15 @@ static enum rollout_outcome print_address(const struct serving *serving, bool ru
     const struct serve *serve = serving->serve;
     const char *unit = count == 1 ? "task" : "tasks";
     scope(text_free) char *url = url_of(serving);
+    scope(text_free) char *numeric = *serving->shared ? NULL : numeric_url_of(serving);
 
     if (serve->json)
-        reply_print_and_free(json_pack("{s:s, s:b, s:I, s:s}", "service", serve->name, "runs", runs,
-                                       "count", count, "url", url));
+        reply_print_and_free(json_pack("{s:s, s:b, s:I, s:s, s:s*}", "service", serve->name, "runs",
+                                       runs, "count", count, "url", url, "numericUrl", numeric));
     else
         printf("%s %s %lld %s: %s\n", serve->name, runs ? "runs" : "should run", count, unit, url);
+    if (!serve->json && numeric)
+        printf("Where that name does not resolve: %s\n", numeric);
     return ROLLOUT_DONE;
 }
 

@@ -4,6 +4,7 @@
 #include "server/api/elbv2/nodes.h"
 #include "server/api/operator/addresses/api.h"
 #include "server/base/text.h"
+#include "server/model/balancing/node_addresses.h"
 
 /* Return the node's newest report about the address, or NULL. After an election, two managers may
  * have one. */
@@ -66,14 +67,58 @@ static int each_worker(void *context, struct txn *txn, uint64_t seq)
     return WALK_CONTINUE;
 }
 
+/* ---- the addresses of one load balancer */
+
+struct served {
+    const State__LoadBalancer *balancer;
+    Operator__ListAddressesResponse *response;
+};
+
+static int add_node_address(void *context, struct txn *txn, uint64_t seq)
+{
+    const struct served *served = context;
+    scope(worker_record_free) State__Worker *worker = NULL;
+    scope(worker_usage_record_free) State__WorkerUsage *usage = NULL;
+    char address[NODE_ADDRESS_CHARS + 1];
+    int r = table_worker(txn, seq, &worker) ?: table_worker_usage(txn, seq, &usage);
+
+    if (r != 0)
+        return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (usage->connected && node_addresses_of(worker) &&
+        balancer_has_zone(served->balancer, worker->zone) &&
+        node_address_at(node_addresses_of(worker), served->balancer->place, address))
+        ADD(served->response, served_at,
+            mem_string(text_equals(address, "0.0.0.0") ? worker->address : address));
+    return WALK_CONTINUE;
+}
+
+/* A load balancer that does not exist has no addresses. */
+static int add_served_at(struct txn *txn, const char *name,
+                         Operator__ListAddressesResponse *response)
+{
+    scope(load_balancer_record_free) State__LoadBalancer *balancer = NULL;
+    int r = table_load_balancer_by_name(txn, name, &balancer);
+
+    if (r != 0)
+        return r < 0 ? err_up(r) : 0;
+    for (size_t i = 0; i < response->n_addresses; i++)
+        if (balancer_may_float(balancer, response->addresses[i]->address))
+            ADD(response, served_at, mem_string(response->addresses[i]->address));
+    return err_up(
+        table_all_workers(txn, 0, add_node_address, &(struct served){balancer, response}));
+}
+
 int render_list_addresses(struct render *render)
 {
+    const Operator__ListAddressesRequest *request = render->request;
     Operator__ListAddressesResponse *response = render->response;
     scope(scan_fini) struct scan scan = scan_all(render->txn, &floating_address_table);
     const Operator__FloatingAddress *record;
 
     while (scan_next(&scan, &record))
         ADD(response, addresses, scan_take(&scan));
+    if (scan.error == 0 && request->load_balancer)
+        scan.error = add_served_at(render->txn, request->load_balancer, response);
     if (scan.error < 0 || response->n_addresses == 0)
         return err_up(scan.error);
     return err_up(table_all_workers(render->txn, 0, each_worker, render));

@@ -13,11 +13,14 @@
 /* Return where clients reach a load balancer. */
 static const char *host_of(struct deploy *deploy, const char *balancer)
 {
-    const char *name = text_at(json_object_get(deploy->found[KIND_BALANCER], balancer), "DNSName");
+    json_t *found = json_object_get(deploy->found[KIND_BALANCER], balancer);
+    const char *name = text_at(found, "DNSName");
     const char *host = name ? call_shared_address(deploy) : NULL;
 
     if (name && !host)
-        host = text_at(call_unless(deploy, "*", CAIS "ListAddresses", "{}"), "addresses.0.address");
+        host = text_at(call_unless(deploy, "*", CAIS "ListAddresses", "{s:s*}", "loadBalancer",
+                                   text_at(found, "LoadBalancerName")),
+                       "servedAt.0");
     return host ? host : name;
 }
 
