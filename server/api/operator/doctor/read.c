@@ -13,6 +13,7 @@
 #include "server/api/hooks.h"
 #include "server/api/operator/backups.h"
 #include "server/api/operator/doctor/api.h"
+#include "server/api/operator/doctor/closed_listeners.h"
 #include "server/api/operator/doctor/exposure.h"
 #include "server/api/operator/doctor/task_encryption.h"
 #include "server/api/operator/doctor/upgrade.h"
@@ -459,6 +460,8 @@ int render_inspect_state(struct render *render)
         r = inspect_certificates(render, inspection);
     if (r == 0)
         r = inspect_balancers(render->txn, inspection);
+    if (r == 0)
+        r = inspect_closed_listeners(render, inspection);
     if (r == 0)
         r = inspect_exposure(render, inspection);
     if (r == 0)
