@@ -293,6 +293,7 @@ int manager_open_core(struct manager *manager)
     }
     if (getrandom(&config.seed, sizeof config.seed, 0) != sizeof config.seed)
         return err_new(-EIO);
+    config.dns_port = manager->options.dns_port;
     set_timeouts(&manager->options, &config);
     note_fatal_entries(manager, &config);
     config.has_crashed = !quarantine_is_empty();

@@ -1,6 +1,9 @@
 """On real machines, the default security group keeps strangers from listeners and published ports, and an upgrade closes none."""
+import contextlib
 import json
+import re
 import shutil
+import socket
 
 import botocore
 import pytest
@@ -133,6 +136,59 @@ def test_a_listener_s_groups_leave_another_program_s_port_alone_and_apply_once_i
     other.kill()
     cluster.wait_reached(cluster.b, a, 22)
     assert not cluster.reaches(office, a, 22)
+
+
+def udp_echoes(client, server_socket, address):
+    """Return whether a datagram from the machine arrives at the socket."""
+    with machines.inside(client.network()), socket.socket(type=socket.SOCK_DGRAM) as sender:
+        sender.sendto(b"ping", address)
+    with contextlib.suppress(TimeoutError):
+        return server_socket.recv(16) == b"ping"
+    return False
+
+
+def test_a_udp_listener_s_groups_leave_another_program_s_port_alone_and_apply_once_it_is_free(cluster):
+    address = (cluster.a.address, 1194)
+    group = cluster.elb.create_target_group(Name="udp", Protocol="UDP", Port=80, TargetType="ip")["TargetGroups"][0]["TargetGroupArn"]
+    (balancer,) = cluster.elb.create_load_balancer(Name="udp", Type="network", Scheme="internal")["LoadBalancers"]
+
+    def is_reported():
+        return "UDP: another program is listening" in cluster.site.run_cais("doctor", check=False)
+
+    with machines.inside(cluster.a.network()), socket.socket(type=socket.SOCK_DGRAM) as other:
+        other.bind(address)
+        other.settimeout(0.4)
+        cluster.elb.create_listener(LoadBalancerArn=balancer["LoadBalancerArn"], Protocol="UDP", Port=1194,
+                                    DefaultActions=[{"Type": "forward", "TargetGroupArn": group}])
+        wait_until("the node has tried it", is_reported)
+        wait_until("a stranger reaches the other program", lambda: udp_echoes(cluster.office, other, address))
+    wait_until("the relay has the port", lambda: cluster.a.run("ss", "-Hlun", "sport", "1194").stdout)
+    assert "udp dport 1194 goto groups" in cluster.a.run("nft", "list", "ruleset").stdout
+    wait_until("the problem is gone", lambda: not is_reported())
+
+
+def test_the_doctor_reports_a_listener_that_its_groups_close(cluster):
+    def reported():
+        return {(each["severity"], each["text"]) for each in cluster.findings("listener") if each["subject"] == "load balancer shut"}
+
+    group = cluster.ec2.create_security_group(GroupName="shut", Description="shut")["GroupId"]
+    cluster.ec2.authorize_security_group_ingress(GroupId=group, IpProtocol="udp", FromPort=8091, ToPort=8091, CidrIp="0.0.0.0/0")
+    balancer = cluster.listen("shut", 8091, SecurityGroups=[group])["LoadBalancerArn"]
+    assert reported() == {("problem", "its security groups admit nobody to port 8091/tcp")}
+    terminal = cluster.terminal()
+    terminal.show(cluster.site.run_cais("doctor", check=False))
+    cluster.elb.set_security_groups(LoadBalancerArn=balancer, SecurityGroups=[DEFAULT, group])
+    assert reported() == {("risk", "it is internet-facing, but its security groups admit nobody outside the cluster to port 8091/tcp")}
+    terminal.follow("To admit everyone, run `aws ec2 authorize-security-group-ingress")
+    cluster.wait_reached(cluster.office, cluster.a, 8091)
+    assert not reported()
+
+
+def test_cais_run_prints_an_address_that_a_stranger_reaches(cluster):
+    printed = cluster.a.run(harness.CAIS, "run", "--dir", cluster.site.path / "m1", "--name", "web", "--count", 1, "--port", "8092:80",
+                            cluster.image, "--", "sh", "-c", SERVE).stdout
+    assert re.findall(r"http://([\d.]+):8092\n", printed) == [cluster.a.address] and ".elb.internal:8092\n" in printed
+    cluster.wait_reached(cluster.office, cluster.a, 8092)
 
 
 def test_no_listener_or_task_gets_a_port_of_the_managers(cluster):

@@ -67,6 +67,7 @@ struct core_config {
     unsigned retention_ms; /* Of stopped tasks and client tokens, for tests. 0 means as in ECS. */
     unsigned election_ms, election_min_ms, election_max_ms; /* As in raft_node_config. */
     unsigned raft_heartbeat_ms;
+    uint32_t dns_port;            /* As in manager_options. */
     unsigned worker_heartbeat_ms; /* Maximum time that a worker's Pull waits for updates. */
     unsigned worker_lost_ms; /* A worker's tasks are replaced after it has been silent this long. */
     /* Bounds within which evidence shortens or extends that time. If 0, it is fixed. */

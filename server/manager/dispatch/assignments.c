@@ -24,6 +24,7 @@
 #include "server/manager/dispatch/connect_orders.h"
 #include "server/manager/dispatch/environment_files.h"
 #include "server/manager/dispatch/secrets.h"
+#include "server/manager/manager_options.h"
 #include "server/migrations/state/levels.h"
 #include "server/model/arn/arn.h"
 #include "server/model/task/cluster_policies.h"
@@ -90,10 +91,47 @@ static char **manager_addresses(const struct dispatch *dispatch, bool api, size_
     return addresses;
 }
 
+static void add_port(Network__Listener **ports, size_t *count, const struct member *member,
+                     uint32_t number, bool udp)
+{
+    Network__Listener *port = (Network__Listener *)message_new(&network__listener__descriptor);
+
+    port->address = mem_string(member->host);
+    port->port = number;
+    port->udp = udp;
+    ports[(*count)++] = port;
+}
+
+/* Return the sockets of all managers. Their records have no DNS port, so this manager's --dns-port
+ * stands for theirs. The caller frees the result. */
+static Network__Listener **manager_ports(const struct dispatch *dispatch, size_t *out_count)
+{
+    enum { PORTS_EACH = 5 };
+    size_t member_count;
+    const struct member *members = raft_node_members(dispatch->turn->raft, &member_count, NULL);
+    Network__Listener **ports = mem_new_array(Network__Listener *, PORTS_EACH * member_count);
+
+    *out_count = 0;
+    for (const struct member *member = members; member < members + member_count; member++) {
+        const uint32_t dns_port =
+            dispatch->config->dns_port ?: (uint32_t)member->api_port + MANAGER_DNS_OFFSET;
+
+        add_port(ports, out_count, member, member->api_port, false);
+        add_port(ports, out_count, member, member->rpc_port, false);
+        add_port(ports, out_count, member, member->peer_port, false);
+        if (dns_port == MANAGER_DNS_NONE)
+            continue;
+        add_port(ports, out_count, member, dns_port, false);
+        add_port(ports, out_count, member, dns_port, true);
+    }
+    return ports;
+}
+
 void dispatch_add_managers(const struct dispatch *dispatch, Worker__PullResponse *response)
 {
     response->managers = manager_addresses(dispatch, false, &response->n_managers);
     response->apis = manager_addresses(dispatch, true, &response->n_apis);
+    response->manager_ports = manager_ports(dispatch, &response->n_manager_ports);
 }
 
 uint64_t dispatch_managers_index(const struct dispatch *dispatch)
@@ -176,6 +214,7 @@ Worker__RegisterResponse *dispatch_register_response(const struct dispatch *disp
     response->successor = successor_address(dispatch);
     response->managers = manager_addresses(dispatch, false, &response->n_managers);
     response->apis = manager_addresses(dispatch, true, &response->n_apis);
+    response->manager_ports = manager_ports(dispatch, &response->n_manager_ports);
     return response;
 }
 

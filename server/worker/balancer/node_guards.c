@@ -13,6 +13,7 @@
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/filter_listeners.h"
 #include "server/worker/network/loopback.h"
+#include "server/worker/network/manager_ports.h"
 
 /* ---- sockets */
 
@@ -69,13 +70,36 @@ static bool is_guarded_now(const struct node_guards *guards, const Network__List
     return listener_rules_guard(buffer_text(&rules), socket);
 }
 
-bool node_set_foreign(struct node *node, const char *address, uint32_t port, bool is_foreign)
+static Network__Listener *find_socket(const struct node *node, const char *address, uint32_t port,
+                                      bool udp)
 {
-    Network__Listener wanted = NETWORK__LISTENER__INIT, *socket;
+    Network__Listener wanted = NETWORK__LISTENER__INIT;
 
     wanted.address = (char *)address;
     wanted.port = port;
-    socket = find_listed(node->guards.sockets, &wanted);
+    wanted.udp = udp;
+    return find_listed(node->guards.sockets, &wanted);
+}
+
+bool node_is_reserved(const struct node *node, const char *address, uint32_t port, bool udp)
+{
+    scope(manager_ports_free) Network__Node *ports = manager_ports_read(node->guards.worker_dir);
+
+    return manager_ports_have(ports, address, port, 1, udp);
+}
+
+bool node_is_foreign(const struct node *node, const char *address, uint32_t port, bool udp)
+{
+    const Network__Listener *socket = find_socket(node, address, port, udp);
+
+    return socket && socket->is_foreign;
+}
+
+bool node_set_foreign(struct node *node, const char *address, uint32_t port, bool udp,
+                      bool is_foreign)
+{
+    Network__Listener *socket = find_socket(node, address, port, udp);
+
     if (!socket || socket->is_foreign == is_foreign)
         return is_foreign;
     socket->is_foreign = is_foreign;

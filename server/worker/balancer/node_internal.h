@@ -92,6 +92,7 @@ struct node_udp {
     Balancer__UdpPlan *sent;     /* The plan that awaits a response, or NULL. */
     Balancer__UdpPlan *plan;     /* The last plan that the relay acknowledged, or NULL. */
     Balancer__UdpStatus *status; /* The relay's response to `plan`; NULL if nothing is known yet. */
+    Balancer__UdpPlan *omitted;  /* Other programs' ports, which the relay is not sent; or NULL. */
     Balancer__Measurements *counts; /* Counters not reported yet, or NULL. */
     uint64_t evicted_flows;         /* Evictions not logged yet. */
     struct log_quota evicted_quota, failed_quota;
@@ -214,9 +215,14 @@ void node_guards_fini(struct node_guards *guards);
  * how many addresses they are not. With `waits`, block while the filter is being changed. */
 size_t node_withhold(struct node *node, Balancer__Configuration *next, bool waits);
 
-/* Record whether another program has a listener's TCP socket, whose traffic its groups must then
- * not filter. Return whether the socket must stay closed: also until they apply again. */
-bool node_set_foreign(struct node *node, const char *address, uint32_t port, bool is_foreign);
+/* Record whether another program has a listener's socket, whose traffic its groups must then not
+ * filter. Return whether the socket must stay closed: also until they apply again. */
+bool node_set_foreign(struct node *node, const char *address, uint32_t port, bool udp,
+                      bool is_foreign);
+bool node_is_foreign(const struct node *node, const char *address, uint32_t port, bool udp);
+
+/* Return whether the socket is a manager's, which is left alone even while that is down. */
+bool node_is_reserved(const struct node *node, const char *address, uint32_t port, bool udp);
 
 /* Call when only the sockets of the current configuration are open. */
 void node_release_sockets(struct node *node);

@@ -71,11 +71,13 @@ static char *address_problem(struct node *node, const char *address, uint32_t po
     const bool is_loaded = binds(&node->file, address, port);
     const bool may_be_own =
         is_loaded || (node->loading.in_progress && binds(&node->loading.before, address, port));
-    int r =
-        !*address || (is_loaded && proxy_is_running(node->proxy)) ? 0 : bind_trial(address, port);
+    int r = 0;
 
-    if (node_set_foreign(node, address, port, r == -EADDRINUSE && !may_be_own))
-        r = -EADDRINUSE;
+    if (*address && !(is_loaded && proxy_is_running(node->proxy)))
+        r = node_is_reserved(node, address, port, false) ? -EBUSY : bind_trial(address, port);
+    if (node_set_foreign(node, address, port, false,
+                         (r == -EADDRINUSE || r == -EBUSY) && !may_be_own))
+        r = r ?: -EADDRINUSE;
     return r < 0 ? bind_problem(address, port, r) : NULL;
 }
 

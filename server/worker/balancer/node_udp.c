@@ -43,8 +43,26 @@ static void plan_add_group(Balancer__UdpPlan *plan, const struct node *node, uin
     plan->groups[plan->n_groups++] = node_group_for_relay(&node->groups[at], all->groups[at]);
 }
 
+/* The relay binds whatever its plan has as soon as it can. So another program's socket is omitted
+ * until it is free and the listener's groups apply to it again. */
+static bool must_stay_closed(struct node *node, const Balancer__UdpPort *port)
+{
+    const bool is_foreign =
+        node_is_reserved(node, port->address, port->port, true) ||
+        (node_is_foreign(node, port->address, port->port, true) &&
+         bind_udp_trial(port->address, port->port, port->is_shared) == -EADDRINUSE);
+
+    return node_set_foreign(node, port->address, port->port, true, is_foreign);
+}
+
+static void plan_append(Balancer__UdpPlan *plan, Balancer__UdpPort *port)
+{
+    plan->ports = mem_grow(plan->ports, plan->n_ports, sizeof(Balancer__UdpPort *));
+    plan->ports[plan->n_ports++] = port;
+}
+
 /* `shared_address` is NULL for the node's own address. */
-static void plan_add_port(Balancer__UdpPlan *plan, const struct node *node,
+static void plan_add_port(Balancer__UdpPlan *plan, struct node *node,
                           const Balancer__Listener *listener, const char *shared_address)
 {
     const struct actions actions = {node->configuration, listener, listener->default_actions,
@@ -56,6 +74,10 @@ static void plan_add_port(Balancer__UdpPlan *plan, const struct node *node,
     port->address = mem_string(shared_address ? shared_address : listener->address);
     port->port = listener->port;
     port->is_shared = shared_address != NULL;
+    if (must_stay_closed(node, port)) {
+        plan_append(node->udp.omitted, port);
+        return;
+    }
     port->n_shares = actions_shares(&actions, shares);
     port->shares = mem_new_array(Balancer__UdpShare *, port->n_shares + 1);
     for (size_t i = 0; i < port->n_shares; i++) {
@@ -64,15 +86,16 @@ static void plan_add_port(Balancer__UdpPlan *plan, const struct node *node,
         port->shares[i]->weight = port->n_shares == 1 ? 1 : shares[i].weight; /* As with TCP. */
         plan_add_group(plan, node, shares[i].group->seq);
     }
-    plan->ports = mem_grow(plan->ports, plan->n_ports, sizeof(Balancer__UdpPort *));
-    plan->ports[plan->n_ports++] = port;
+    plan_append(plan, port);
 }
 
-static Balancer__UdpPlan *plan_new(const struct node *node)
+static Balancer__UdpPlan *plan_new(struct node *node)
 {
     const Balancer__Configuration *all = node->configuration;
     Balancer__UdpPlan *plan = (Balancer__UdpPlan *)message_new(&balancer__udp_plan__descriptor);
 
+    message_free((ProtobufCMessage *)node->udp.omitted);
+    node->udp.omitted = (Balancer__UdpPlan *)message_new(&balancer__udp_plan__descriptor);
     plan->source = mem_string(node->source ? node->source : "");
     plan->groups = mem_new_array(Balancer__UdpGroup *, all->n_groups + 1);
     for (size_t i = 0; i < all->n_udp_listeners; i++) {
@@ -211,9 +234,14 @@ static void handle_status(struct node *node, Balancer__UdpStatus *status)
 {
     struct node_udp *udp = &node->udp;
 
-    for (size_t i = 0; i < status->n_errors; i++)
-        if (status->errors[i] != 0 && !had_error(udp, udp->sent->ports[i]))
-            log_port(node, udp->sent->ports[i], status->errors[i]);
+    for (size_t i = 0; i < status->n_errors; i++) {
+        const Balancer__UdpPort *port = udp->sent->ports[i];
+
+        if (status->errors[i] != 0 && !had_error(udp, port))
+            log_port(node, port, status->errors[i]);
+        if (status->errors[i] == EADDRINUSE)
+            (void)node_set_foreign(node, port->address, port->port, true, true);
+    }
     udp->is_gone = false;
     log_evictions(udp, status->evicted_flows);
     if (!udp->counts)
@@ -301,6 +329,13 @@ void node_udp_report(const struct node *node, Balancer__BalanceRequest *request)
 
         node_report_problem(request, udp->plan->ports[i]->listener_seq, problem);
     }
+    for (size_t i = 0; udp->omitted && i < udp->omitted->n_ports; i++) {
+        const Balancer__UdpPort *port = udp->omitted->ports[i];
+        scope(text_free) char *problem = port_problem(
+            port, node_is_reserved(node, port->address, port->port, true) ? EBUSY : EADDRINUSE);
+
+        node_report_problem(request, port->listener_seq, problem);
+    }
 }
 
 bool node_udp_has_errors(const struct node *node)
@@ -308,7 +343,7 @@ bool node_udp_has_errors(const struct node *node)
     for (size_t i = 0; node->udp.status && i < node->udp.status->n_errors; i++)
         if (node->udp.status->errors[i] != 0)
             return true;
-    return false;
+    return node->udp.omitted && node->udp.omitted->n_ports > 0;
 }
 
 void node_udp_measure(struct node *node, Balancer__Measurements *all)
@@ -336,5 +371,6 @@ void node_udp_fini(struct node *node)
     close_child(node);
     set_status(&node->udp, NULL, NULL);
     message_free((ProtobufCMessage *)node->udp.sent);
+    message_free((ProtobufCMessage *)node->udp.omitted);
     measurements_free(node->udp.counts);
 }

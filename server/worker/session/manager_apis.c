@@ -7,6 +7,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/system/log.h"
+#include "server/worker/network/manager_ports.h"
 #include "server/worker/network/network.h"
 
 static void log_failure(int r)
@@ -41,24 +42,37 @@ static void on_refresh_done(uv_work_t *work, int status)
 
 /* ---- in the loop thread */
 
-static size_t apis_of(const struct manager_reply *reply, char ***out)
+/* Both lists are empty if the reply has none. */
+struct addresses {
+    char **apis;
+    size_t api_count;
+    Network__Listener **ports;
+    size_t port_count;
+};
+
+static struct addresses addresses_of(const struct manager_reply *reply)
 {
     const Worker__RegisterResponse *registered = (const Worker__RegisterResponse *)reply->response;
     const Worker__PullResponse *pulled = (const Worker__PullResponse *)reply->response;
 
-    if (!reply->response || (reply->call != LINK_REGISTER && reply->call != LINK_PULL))
-        return 0;
-    *out = reply->call == LINK_REGISTER ? registered->apis : pulled->apis;
-    return reply->call == LINK_REGISTER ? registered->n_apis : pulled->n_apis;
+    if (reply->response && reply->call == LINK_REGISTER)
+        return (struct addresses){registered->apis, registered->n_apis, registered->manager_ports,
+                                  registered->n_manager_ports};
+    if (reply->response && reply->call == LINK_PULL)
+        return (struct addresses){pulled->apis, pulled->n_apis, pulled->manager_ports,
+                                  pulled->n_manager_ports};
+    return (struct addresses){0};
 }
 
 void manager_apis_update(uv_loop_t *loop, const char *dir, const struct manager_reply *reply)
 {
+    const struct addresses sent = addresses_of(reply);
     struct refresh_job *refresh_job;
-    char **apis = NULL;
-    size_t count = apis_of(reply, &apis);
-    int r = count ? network_block_addresses(dir, apis, count) : NETWORK_SAME;
+    int r = sent.port_count ? manager_ports_save(dir, sent.ports, sent.port_count) : 0;
 
+    if (r < 0)
+        log_failure(r);
+    r = sent.api_count ? network_block_addresses(dir, sent.apis, sent.api_count) : NETWORK_SAME;
     if (r < 0)
         log_failure(r);
     if (r != 0)

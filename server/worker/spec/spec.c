@@ -22,6 +22,7 @@
 #include "server/model/task/task_requires.h"
 #include "server/worker/firelens/router_config.h"
 #include "server/worker/network/connect/connect_config.h"
+#include "server/worker/network/manager_ports.h"
 #include "server/worker/spec/secrets.h"
 #include "server/worker/spec/spec_environment.h"
 #include "server/worker/spec/spec_health.h"
@@ -547,6 +548,9 @@ int spec_build(const struct spec_source *spec_source, Supervise__Spec **out, cha
     problem = check_requirements(spec_source);
     if (!problem && spec_source->host_policy)
         problem = host_policy_apply(spec_source->host_policy, spec_source->definition, spec);
+    if (!problem && spec_source->dir)
+        problem =
+            manager_ports_refusal(spec_source->dir, spec_source->address, spec_source->definition);
     if (!problem)
         problem = set_proxy(spec);
     if (!problem)

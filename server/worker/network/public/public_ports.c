@@ -13,6 +13,7 @@
 #include "server/base/crc32c.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/worker/network/manager_ports.h"
 #include "server/worker/network/network_conntrack.h"
 #include "server/worker/network/network_ports.h"
 #include "server/worker/runtime/ports.h"
@@ -41,8 +42,11 @@ static char *reservation_of(const struct worker_net *net, const State__Binding *
 static bool is_reserved(const struct worker_net *net, const State__Binding *binding, uint32_t port)
 {
     scope(text_free) char *path = reservation_of(net, binding, port);
+    scope(text_free) char *dir = mem_format("%s/worker", net->path);
+    scope(manager_ports_free) Network__Node *managers = manager_ports_read(dir);
 
-    return port_is_own(port) || access(path, F_OK) == 0;
+    return port_is_own(port) || access(path, F_OK) == 0 ||
+           manager_ports_have(managers, binding->address, port, 1, binding->udp);
 }
 
 static int reserve(const struct worker_net *net, const State__Binding *binding, uint32_t port)
