@@ -497,6 +497,22 @@ TEST(the_doctor_names_the_rights_that_level_5_evaluates)
     close_access();
 }
 
+TEST(the_doctor_names_who_can_no_longer_turn_on_commands, .rows = 2)
+{
+    scope(text_free) char *found = NULL;
+
+    world_level = 4;
+    open_shifting();
+    define("fetching", FETCH IMAGE("i"));
+    eve_may(
+        _i ? "{'Effect':'Allow','Resource':'*','Action':['ecs:UpdateService','ecs:ExecuteCommand']}"
+           : "{'Effect':'Allow','Resource':'*','Action':'ecs:UpdateService'}");
+    found = upgrade_findings();
+    ck_assert_int_eq(strstr(found, "user eve lacks iam:PassRole on " IAM_ARN "role/fetch") != NULL,
+                     _i);
+    close_access();
+}
+
 /* Return whether the leader would let a task of the family's first revision start. */
 static bool may_start(const char *family)
 {

@@ -144,6 +144,11 @@ static int need_deployment(void *access, const State__Deployment *deployment)
         access, access_text(access, "%s:%u", deployment->family, deployment->revision)));
 }
 
+int access_deployed_tasks(struct access *access, uint64_t service_seq)
+{
+    return err_up(table_deployments(access->txn, service_seq, need_deployment, access));
+}
+
 int access_enabling_commands(struct access *access)
 {
     const Ecs__UpdateServiceRequest *request = (const void *)access->request;
@@ -162,7 +167,7 @@ int access_enabling_commands(struct access *access)
     if (r == 0)
         r = table_service_by_name(access->txn, cluster->seq, name, &service);
     if (r == 0 && !(service->spec && service->spec->enable_execute_command))
-        r = table_deployments(access->txn, service->seq, need_deployment, access);
+        r = access_deployed_tasks(access, service->seq);
     return r < 0 ? err_up(r) : 0;
 }
 

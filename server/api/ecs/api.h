@@ -98,6 +98,9 @@ access_collector access_ecs, access_ecs_cluster, access_list_tasks, access_defin
     access_register_task_definition, access_run_task, access_express, access_service,
     access_task_set, access_rollout, access_capacity_provider, access_attributes,
     access_execute_command;
+/* Require what access_definition_tasks() does for each of a service's deployments. */
+int access_deployed_tasks(struct access *access, uint64_t service_seq);
+
 /* Each of these four requires the rights to what a task is given (task_rights.h). `text` names a
  * task definition, which need not exist. */
 /* Also require iam:PassRole for its roles. `text` may be NULL. */

@@ -98,6 +98,9 @@ const struct upgrade_change upgrade_changes[] = {
     {LEVEL_TASK_RIGHTS, find_task_roles_without_rights,
      "the setting unchecked-roles exempts its role, because its tasks would not start otherwise",
      "If that use is intended, run"},
+    {LEVEL_TASK_RIGHTS, find_callers_without_exec_rights,
+     "whoever turns on ECS Exec for it needs the right to pass its roles",
+     "If that use is intended, run"},
     {LEVEL_SERVICE_ROLES, find_service_roles_without_rights, "its deployments are refused", "Run"},
     {LEVEL_DEFAULT_GROUP, find_unfiltered_workers,
      "it needs the setting require-filter=off to serve listeners and start containers, because it "

@@ -441,12 +441,47 @@ static bool is_caller(const State__Identity *identity)
             !strstr(identity->trust_policy, "scheduler.amazonaws.com"));
 }
 
+/* What each caller is checked against: `count` definitions or services. */
+struct caller_check {
+    int (*run)(const struct upgrade_search *search, const struct principal *who,
+               const void *context);
+    const void *context;
+    size_t count;
+};
+
 static int check_caller(const struct upgrade_search *search, const State__Identity *identity,
-                        const struct definitions *definitions)
+                        const struct caller_check *check)
 {
     scope(principal_free) struct principal *who = NULL;
     int r = principal_read(search->render->txn, search->render->settings, identity->kind,
                            identity->name, &who);
+
+    return r == 0 ? err_up(check->run(search, who, check->context)) : r < 0 ? err_up(r) : 0;
+}
+
+static int check_callers(const struct upgrade_search *search, const struct caller_check *check)
+{
+    static const struct finding_kind too_many = {
+        SEVERITY_UNCHECKED, "upgrade",
+        "Check the policies of the others by hand (docs/reference/identity.md)."};
+    scope(scan_fini) struct scan scan = scan_all(search->render->txn, &identity_table);
+    const State__Identity *identity;
+    size_t pair_count = 0;
+
+    while (pair_count <= PAIRS_MAX && scan_next(&scan, &identity))
+        if (is_caller(identity) && (pair_count += check->count) <= PAIRS_MAX)
+            scan.error = check_caller(search, identity, check);
+    if (pair_count > PAIRS_MAX)
+        inspection_add(search->inspection, &too_many, NULL,
+                       "not all users and roles were checked for the rights that their tasks need");
+    return err_up(scan.error);
+}
+
+static int check_definitions(const struct upgrade_search *search, const struct principal *who,
+                             const void *context)
+{
+    const struct definitions *definitions = context;
+    int r = 0;
 
     for (size_t i = 0; i < definitions->n_items && r == 0; i++)
         r = check_definition(search, who, definitions->items[i]);
@@ -455,20 +490,69 @@ static int check_caller(const struct upgrade_search *search, const State__Identi
 
 int find_callers_without_task_rights(struct upgrade_search *search)
 {
-    static const struct finding_kind too_many = {
-        SEVERITY_UNCHECKED, "upgrade",
-        "Check the policies of the others by hand (docs/reference/identity.md)."};
-    scope(scan_fini) struct scan scan = scan_all(search->render->txn, &identity_table);
     scope(definitions_fini) struct definitions definitions = {0};
-    const State__Identity *identity;
-    size_t pair_count = 0;
+    int r = definitions_read(search->render->txn, &definitions);
 
-    scan.error = definitions_read(search->render->txn, &definitions);
-    while (pair_count <= PAIRS_MAX && scan_next(&scan, &identity))
-        if (is_caller(identity) && (pair_count += definitions.n_items) <= PAIRS_MAX)
-            scan.error = check_caller(search, identity, &definitions);
-    if (pair_count > PAIRS_MAX)
-        inspection_add(search->inspection, &too_many, NULL,
-                       "not all users and roles were checked for the rights that their tasks need");
+    return err_up(
+        r
+            ?: check_callers(search, &(struct caller_check){check_definitions, &definitions,
+                                                            definitions.n_items}));
+}
+
+/* ---- turning on ECS Exec */
+
+/* Who may only update a service, as to scale it, has no use for that. */
+static bool may_use_exec(const struct principal *who, struct access *access, const char *cluster,
+                         const char *service)
+{
+    bool may;
+
+    access_action(access, "ecs:UpdateService",
+                  access_arn(access, "ecs", "service/%s/%s", cluster, service));
+    access_action(access, "ecs:ExecuteCommand", access_arn(access, "ecs", "task/%s/*", cluster));
+    may = !first_refused(who, access);
+    access->needs = NULL;
+    return may;
+}
+
+static int check_exec(const struct upgrade_search *search, const struct principal *who,
+                      const State__Service *service)
+{
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(text_free) char *subject = NULL;
+    struct access access = access_of(search->render, search->render->settings);
+    const struct access_need *need;
+    int r = table_cluster(access.txn, service->cluster_seq, &cluster);
+
+    if (r == 0 && may_use_exec(who, &access, cluster->name, service->name))
+        r = access_deployed_tasks(&access, service->seq);
+    need = r == 0 ? first_refused(who, &access) : NULL;
+    if (need)
+        r = service_subject(access.txn, service->seq, &subject);
+    if (subject)
+        report_right(search, subject, who, need);
+    access_fini(&access);
+    return r < 0 ? err_up(r) : 0;
+}
+
+static int check_services(const struct upgrade_search *search, const struct principal *who,
+                          const void *context)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->render->txn, &ecs_service_table);
+    const State__Service *service;
+
+    (void)context;
+    while (scan_next(&scan, &service))
+        if (service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE && service->spec &&
+            !service->spec->enable_execute_command)
+            scan.error = check_exec(search, who, service);
     return err_up(scan.error);
+}
+
+int find_callers_without_exec_rights(struct upgrade_search *search)
+{
+    struct caller_check check = {.run = check_services};
+
+    return err_up(txn_count(search->render->txn, TABLE_SERVICE, &check.count)
+                      ?: check_callers(search, &check));
 }

@@ -11,6 +11,10 @@ struct apply;
 /* Users and roles that may register or run a family without the rights to what its tasks get. */
 int find_callers_without_task_rights(struct upgrade_search *search);
 
+/* Users and roles that may update a service and run commands in it, but will not be able to turn
+ * those on. */
+int find_callers_without_exec_rights(struct upgrade_search *search);
+
 /* Definitions in use whose tasks would not start because of their roles. */
 int find_task_roles_without_rights(struct upgrade_search *search);
 
