@@ -8,7 +8,9 @@
 #include "server/base/text.h"
 #include "server/machine_checks/inspect.h"
 #include "server/migrations/worker/kept_access.h"
+#include "server/migrations/worker/kept_exceptions.h"
 #include "server/worker/images/image_files.h"
+#include "server/worker/network/exceptions.h"
 #include "server/worker/network/loopback.h"
 #include "server/worker/runtime/task_dir.h"
 #include "server/worker/worker_options.h"
@@ -25,19 +27,29 @@ static bool has_plain_processes(const struct worker_options *options)
 
 /* ---- defaults */
 
+/* Takes ownership of `kept`, which may be NULL. */
+static const char *kept_or(struct worker_options *options, const char *setting, char *kept,
+                           const char *value)
+{
+    if (!kept)
+        return value;
+    options->kept_values[options->kept_count++] = kept;
+    buffer_append_format(&options->kept_settings, "%s = %s\n", setting, kept);
+    return kept;
+}
+
+static bool may_keep(const struct worker_options *options)
+{
+    return options->dir && !options->lab_power;
+}
+
 static void default_to(struct worker_options *options, const char *setting, const char *value,
                        const char **field)
 {
-    char *kept;
-
-    if (*field)
-        return;
-    kept = options->dir && !options->lab_power ? kept_access_value(options->dir, setting) : NULL;
-    *field = kept ? kept : value;
-    if (!kept)
-        return;
-    options->kept_values[options->kept_count++] = kept;
-    buffer_append_format(&options->kept_settings, "%s = %s\n", setting, kept);
+    if (!*field)
+        *field =
+            kept_or(options, setting,
+                    may_keep(options) ? kept_access_value(options->dir, setting) : NULL, value);
 }
 
 /* Leaves NULL if plain processes run as the worker's own user. */
@@ -98,6 +110,16 @@ static bool is_reachable(const struct worker_options *options)
     return options->address && !loopback_contains(options->address);
 }
 
+static char *kept_exceptions(const struct worker_options *options)
+{
+    if (!may_keep(options) || !is_reachable(options) ||
+        !(has_containers(options) || options->balancer))
+        return NULL;
+    return kept_access_is_due(options->dir)
+               ? exceptions_in_use(options->dir, options->security_groups, options->balancer)
+               : kept_access_value(options->dir, EXCEPTIONS_SETTING);
+}
+
 char *machine_access_set_network(struct worker_options *options)
 {
     if (is_reachable(options) && options->filter_impairment)
@@ -105,6 +127,13 @@ char *machine_access_set_network(struct worker_options *options)
     if (is_reachable(options) && text_equals(options->runtime, "process") && !options->balancer &&
         geteuid() == 0)
         default_to(options, "overlay", "auto", &options->overlay_mode);
+    if (!options->exceptions)
+        options->exceptions =
+            kept_or(options, EXCEPTIONS_SETTING, kept_exceptions(options), "none");
+    if (!exceptions_are_valid(options->exceptions))
+        return mem_format("--" EXCEPTIONS_SETTING
+                          ": \"%s\" is not none, or a list of further-addresses, nfs and routing",
+                          options->exceptions);
     if (options->require_filter &&
         !text_in_list(options->require_filter, (const char *const[]){"on", "off", NULL}))
         return mem_format("--require-filter: \"%s\" is not on or off", options->require_filter);
@@ -182,6 +211,18 @@ static void inspect_kept(const struct worker_options *options, Operator__Inspect
                        line);
 }
 
+/* Routing gives tasks nothing, and is not reported. */
+static void inspect_exceptions(const char *list, Operator__Inspection *inspection)
+{
+    if (exceptions_list_has(list, EXCEPTION_FURTHER_ADDRESSES))
+        inspect_report_flag(
+            inspection, "worker", "access", EXCEPTIONS_SETTING,
+            "at its further addresses, tasks pass security groups as their machine");
+    if (exceptions_list_has(list, EXCEPTION_NFS))
+        inspect_report_flag(inspection, "worker", "access", EXCEPTIONS_SETTING,
+                            "its tasks can call NFS servers as the machine's root");
+}
+
 void machine_access_inspect(const struct worker_options *options, Operator__Inspection *inspection)
 {
     static const struct finding_kind as_worker = {
@@ -195,6 +236,7 @@ void machine_access_inspect(const struct worker_options *options, Operator__Insp
     if (options->lab_power) /* Its managers report that it is a lab. */
         return;
     inspect_kept(options, inspection);
+    inspect_exceptions(options->exceptions, inspection);
     if (machine_access_waives_filter(options))
         inspection_add(
             inspection, &unfiltered, NULL,

@@ -16,7 +16,7 @@ struct worker_options;
  * frees. */
 char *machine_access_set_defaults(struct worker_options *options);
 
-/* The same for `require_filter` and `overlay`, once `filter_impairment` is known. */
+/* The same for `require_filter`, `overlay` and `exceptions`, once `filter_impairment` is known. */
 char *machine_access_set_network(struct worker_options *options);
 
 /* Return whether the worker cannot filter packets, and is told to serve anyway. */

@@ -21,6 +21,7 @@
 #include "server/system/systemd.h"
 #include "server/worker/check.h"
 #include "server/worker/machine_access.h"
+#include "server/worker/network/exceptions.h"
 #include "server/worker/network/network.h"
 #include "server/worker/network/public/public_settings.h"
 #include "server/worker/network/public/sysctl.h"
@@ -184,6 +185,8 @@ static int run_worker(const struct worker_options *options, struct worker_config
 
     if (r == 0 && options->oci)
         r = public_settings_write(config.dir, options->public_addresses, options->balancer);
+    if (r == 0)
+        r = exceptions_save(config.dir, options->exceptions);
     if (r == 0)
         r = uv_loop_init(&run.loop);
     if (r < 0)

@@ -707,6 +707,9 @@ const struct flag worker_flags[] = {
      "serve no listeners and start no containers with a network if this machine cannot enforce "
      "security groups; a worker at a loopback address never requires that [on]",
      FIELD(require_filter)},
+    {"network-exceptions", "NAME,…",
+     "protections to omit: further-addresses, nfs, routing (docs/reference/networks.md) [none]",
+     FIELD(exceptions)},
     {"public-addresses", "ADDRESS,…",
      "with --runtime runc: unused IPv4 addresses, or ranges such as 192.0.2.100-192.0.2.120, for "
      "tasks with assignPublicIp; without them, such tasks get ports on --address [none]",

@@ -43,6 +43,7 @@ struct worker_options {
     const char *balancer_ipv6;    /* The first of the corresponding IPv6 addresses, or NULL. */
     char *filter_impairment;      /* As in worker_config. */
     const char *require_filter;   /* "on" or "off". */
+    const char *exceptions;       /* As in network/exceptions.h. */
     const char *security_groups;  /* May be NULL. */
     const char *public_addresses; /* The address pool for assignPublicIp, or NULL. */
     const char *overlay_mode;     /* The setting that `overlay` is read from. */
@@ -67,7 +68,7 @@ struct worker_options {
     struct host_policy host_policy;
     /* The settings that apply because an upgrade has kept them, as lines, and their values. */
     struct buffer kept_settings;
-    char *kept_values[HOST_KINDS + 5];
+    char *kept_values[HOST_KINDS + 6];
     size_t kept_count;
     struct image_options images;
     struct proxy_options proxy;

@@ -103,5 +103,9 @@ def test_a_worker_is_no_router_for_strangers(site):
     hidden.daemon("httpd", "busybox", "httpd", "-f", "-p", "80", "-h", site.path)
     wait_until("it serves", lambda: site.fetch(b, hidden.address) == "hidden")
     assert site.fetch(stranger, hidden.address, timeout=0.5) is None
-    b.run("nft", "delete", "table", "ip", "cais_forwarding")
-    assert site.fetch(stranger, hidden.address) == "hidden"
+    b.run("nft", "flush", "ruleset")
+    wait_until("the table is back", lambda: "ip cais_forwarding" in b.run("nft", "list", "tables").stdout)
+    assert site.fetch(stranger, hidden.address, timeout=0.5) is None
+    b.agent.stop()
+    b.worker("--network-exceptions", "routing")
+    wait_until("it routes", lambda: site.fetch(stranger, hidden.address, timeout=0.5) == "hidden")

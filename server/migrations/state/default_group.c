@@ -10,10 +10,12 @@
 #include "server/api/ec2/map/map.h"
 #include "server/api/ec2/map/map_encryption.h"
 #include "server/api/ec2/map/map_write.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/elbv2/balancer/own_group.h"
 #include "server/api/elbv2/nodes.h"
 #include "server/api/elbv2/tables_write.h"
 #include "server/base/text.h"
+#include "server/model/balancing/node_addresses.h"
 #include "server/model/network/cidr.h"
 #include "server/model/network/worker_groups.h"
 #include "server/model/task/attributes.h"
@@ -110,6 +112,52 @@ int find_unfiltered_workers(struct upgrade_search *search)
             upgrade_report(search, mem_format("worker %s", worker->name));
     }
     return err_up(scan.error);
+}
+
+/* ---- ports that are filtered at all addresses of a machine */
+
+static bool has_bindings(const State__TaskStatus *status)
+{
+    for (size_t i = 0; i < status->n_containers; i++)
+        if (status->containers[i]->n_bindings > 0)
+            return true;
+    return false;
+}
+
+static int check_host_task(void *search, struct txn *txn, uint64_t seq)
+{
+    scope(task_status_record_free) State__TaskStatus *status = NULL;
+    scope(task_record_free) State__Task *task = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    scope(worker_record_free) State__Worker *worker = NULL;
+    struct worker_groups groups;
+    int r = table_task_status(txn, seq, &status);
+
+    if (r == 0 && (status->state == STATE__TASK_STATE__TASK_STOPPED || status->interface ||
+                   !has_bindings(status)))
+        return WALK_CONTINUE;
+    if (r == 0)
+        r = table_task(txn, seq, &task) ?: table_worker(txn, task->worker_seq, &worker)
+            ?: table_task_definition(txn, task->family, task->revision, &definition);
+    if (r != 0)
+        return r < 0 ? err_up(r) : WALK_CONTINUE;
+    worker_groups_of(worker, &groups);
+    if (groups.count > 0 && definition->spec->network_mode == ECS__NETWORK_MODE__VALUE__host)
+        upgrade_report(search, mem_format("task of %s:%u on worker %s", task->family,
+                                          task->revision, worker->name));
+    return WALK_CONTINUE;
+}
+
+int find_ports_at_all_addresses(struct upgrade_search *search)
+{
+    scope(scan_fini) struct scan scan = scan_all(search->render->txn, &worker_table);
+    const State__Worker *worker;
+
+    while (scan_next(&scan, &worker))
+        if (worker->status != STATE__WORKER_STATUS__WORKER_INACTIVE && node_addresses_of(worker) &&
+            node_addresses_contain(node_addresses_of(worker), "0.0.0.0"))
+            upgrade_report(search, mem_format("worker %s", worker->name));
+    return err_up(scan.error ?: table_all_tasks(search->render->txn, 0, check_host_task, search));
 }
 
 /* ---- what bridge and host tasks use */

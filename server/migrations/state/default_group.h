@@ -14,6 +14,7 @@ int keep_ports_and_mounts_open(struct apply *a);
 
 /* Rows of describe.c. */
 int find_unfiltered_workers(struct upgrade_search *search);
+int find_ports_at_all_addresses(struct upgrade_search *search);
 int find_unfiltered_balancers(struct upgrade_search *search);
 int find_unfiltered_ports(struct upgrade_search *search);
 int find_unfiltered_mounts(struct upgrade_search *search);

@@ -106,6 +106,11 @@ const struct upgrade_change upgrade_changes[] = {
      "it needs the setting require-filter=off to serve listeners and start containers, because it "
      "cannot filter packets. Its upgrade writes that, so no security group applies there",
      "Fix what `cais worker --check` reports on its machine (docs/reference/security-groups.md)."},
+    {LEVEL_DEFAULT_GROUP, find_ports_at_all_addresses,
+     "rules that name groups admit other machines at its further addresses only with the worker's "
+     "setting network-exceptions=further-addresses. The worker's upgrade writes that",
+     "Let those machines call the worker's own address, or admit them by a CIDR block "
+     "(docs/guides/upgrades.md)."},
     {LEVEL_DEFAULT_GROUP, find_unfiltered_balancers,
      "the default security group filters its listeners, and a new group keeps them open to all",
      "To choose its clients yourself, give it a group of yours now, with `aws elbv2 "

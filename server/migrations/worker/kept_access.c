@@ -111,13 +111,18 @@ static char *value_in_use(const char *dir, const char *setting)
     return value;
 }
 
+bool kept_access_is_due(const char *dir)
+{
+    return !directory_has(dir, UPGRADED_MARK) && directory_has(dir, "db/data.mdb");
+}
+
 char *kept_access_value(const char *dir, const char *setting)
 {
     scope(text_free) char *file = mem_format("%s/" KEPT_ACCESS_FILE, dir);
 
     if (directory_has(dir, UPGRADED_MARK))
         return settings_value(file, setting);
-    return directory_has(dir, "db/data.mdb") ? value_in_use(dir, setting) : NULL;
+    return kept_access_is_due(dir) ? value_in_use(dir, setting) : NULL;
 }
 
 int kept_access_save(const char *dir, const char *lines)

@@ -6,10 +6,16 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 #define KEPT_ACCESS_FILE "upgrade.conf"
 
+/* Return whether this is the directory of an earlier release, which has not been upgraded. */
+bool kept_access_is_due(const char *dir);
+
 /* Return the kept value of `runtime`, `process-user`, `require-filter`, `overlay` or an `allow-`
- * setting, or NULL. Writes nothing. The caller frees the result. */
+ * setting, or NULL. Once the upgrade is no longer due, that of any setting. Writes nothing. The
+ * caller frees the result. */
 char *kept_access_value(const char *dir, const char *setting);
 
 /* Unless the directory is upgraded already, store these lines, and mark it. Call before the

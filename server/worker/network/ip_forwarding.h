@@ -10,3 +10,16 @@
 #include <stdbool.h>
 
 int ip_forwarding_enable(bool is_ipv6);
+
+/* Return whether a worker has switched forwarding on since the boot, and so there must be a table.
+ * Never blocks. */
+bool ip_forwarding_is_confined(void);
+
+/* Return whether such a table has been removed, as by `nft flush ruleset`. Never blocks. */
+bool ip_forwarding_lacks_table(void);
+
+/* Add the tables again that have been removed. */
+int ip_forwarding_restore(void);
+
+/* Remove the tables until the next boot, so that the machine routes between its networks. */
+int ip_forwarding_release(void);

@@ -24,6 +24,7 @@
 #include "server/model/task/host_access.h"
 #include "server/system/clock.h"
 #include "server/system/log.h"
+#include "server/worker/network/exceptions.h"
 #include "server/worker/network/filter/filter.h"
 #include "server/worker/network/filter/last_address.h"
 #include "server/worker/network/names/name_control.h"
@@ -359,7 +360,7 @@ static bool is_unprivileged(const struct network_request *request)
     for (size_t i = 0; i < request->container_count; i++)
         if (capability_is_granted(request->containers[i], "CAP_SYS_ADMIN"))
             return false;
-    return true;
+    return !exceptions_have(request->dir, EXCEPTION_NFS);
 }
 
 static Supervise__Network *network_new(const struct network_request *request)

@@ -131,3 +131,19 @@ int flows_delete_on_unpublish(const Supervise__Network *network, char **out_prob
     }
     return r < 0 ? err_up(r) : r;
 }
+
+static int list_flows(const char *protocol, const char *port, struct buffer *out,
+                      char **out_problem)
+{
+    const char *argv[] = {FLOWS_PROGRAM, "-L", "-p", protocol, "--orig-port-dst", port, NULL};
+
+    return run(argv, out, out_problem);
+}
+
+int flows_list_to_port(uint32_t port, struct buffer *out, char **out_problem)
+{
+    scope(text_free) char *text = mem_format("%u", port);
+    int r = list_flows("tcp", text, out, out_problem) ?: list_flows("udp", text, out, out_problem);
+
+    return r < 0 ? err_up(r) : r;
+}

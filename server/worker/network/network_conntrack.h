@@ -1,11 +1,12 @@
 /*
- * Deletes conntrack entries, so that flows follow changed port mappings. The kernel applies port
- * mappings (NAT) only to the first packet of a flow, and a UDP flow lasts as long as packets keep
- * coming. So when a mapping changes, its flows must be deleted.
+ * Lists and deletes conntrack entries, so that flows follow changed port mappings. The kernel
+ * applies port mappings (NAT) only to the first packet of a flow, and a UDP flow lasts as long as
+ * packets keep coming. So when a mapping changes, its flows must be deleted.
  */
 #pragma once
 
 #include "proto/supervise.pb-c.h"
+#include "server/base/bytes.h"
 
 enum network_flows_outcome {
     FLOWS_REFUSED = 1,
@@ -28,3 +29,6 @@ int flows_delete_from(const char *address, char **out_problem);
 
 /* Delete UDP flows to ports that are no longer forwarded to this task. */
 int flows_delete_on_unpublish(const Supervise__Network *network, char **out_problem);
+
+/* Append the TCP and UDP flows to this port, as `conntrack -L` prints them. */
+int flows_list_to_port(uint32_t port, struct buffer *out, char **out_problem);

@@ -9,6 +9,7 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/system/log.h"
+#include "server/worker/network/exceptions.h"
 #include "server/worker/network/ip_forwarding.h"
 #include "server/worker/network/network_listeners.h"
 #include "server/worker/network/network_record.h"
@@ -18,6 +19,7 @@
 struct reconciler {
     char *dir;
     char bridge[IF_NAMESIZE]; /* As of the last round. Empty if the worker has no network. */
+    bool is_router;           /* The machine may route between its networks. */
     bool knows_listeners;
     /* The listeners that the table has, or will have when it is created. */
     struct buffer listeners;
@@ -82,6 +84,8 @@ static char *reconcile(void *context, const struct map_round *round)
     snprintf(reconciler->bridge, sizeof reconciler->bridge, "%s", net ? net->name : "");
     if (net && (round->is_check || !reconciler->knows_listeners))
         r = check(reconciler, net, &problem);
+    if (net && r == 0)
+        r = reconciler->is_router ? ip_forwarding_release() : ip_forwarding_restore();
     return r < 0 ? mem_format("%s (%s)", strerror(-r), err_trace()) : problem;
 }
 
@@ -92,6 +96,8 @@ static bool has_drifted(void *context)
 
     if (!*reconciler->bridge)
         return false;
+    if (reconciler->is_router ? ip_forwarding_is_confined() : ip_forwarding_lacks_table())
+        return true;
     network_listeners_read(&listeners);
     return !buffer_equals(&listeners, &reconciler->listeners) ||
            is_outdated(reconciler, &listeners);
@@ -111,5 +117,6 @@ struct map_reconciler network_reconciler(const char *dir)
     struct reconciler *reconciler = mem_new(struct reconciler);
 
     reconciler->dir = mem_string(dir);
+    reconciler->is_router = exceptions_have(dir, EXCEPTION_ROUTING);
     return (struct map_reconciler){"rules", reconcile, close_reconciler, reconciler, has_drifted};
 }

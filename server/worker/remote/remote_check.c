@@ -8,6 +8,7 @@
 #include "server/encryption/own_key.h"
 #include "server/machine_checks/inspect.h"
 #include "server/machine_checks/pool_replica.h"
+#include "server/migrations/worker/kept_exceptions.h"
 #include "server/system/clock.h"
 #include "server/worker/balancer/balancer.h"
 #include "server/worker/check.h"
@@ -64,6 +65,8 @@ static void inspect(struct check_job *check_job)
 
     inspect_safety(check_job);
     inspect_machine(check_job->inspection, check_job->dir);
+    if (check_job->containers)
+        inspect_nfs_callers(check_job->dir, check_job->inspection);
     check_job->works = check_machine(&config, &check_job->lines);
     if (check_job->pool) {
         pool_check_run(check_job->pool, "/proc/self/mountinfo", check_job->inspection);

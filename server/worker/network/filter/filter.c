@@ -11,6 +11,7 @@
 #include "server/model/network/map_merge.h"
 #include "server/model/task/task_network.h"
 #include "server/system/clock.h"
+#include "server/worker/network/exceptions.h"
 #include "server/worker/network/filter/filter_files.h"
 #include "server/worker/network/filter/filter_kernel.h"
 #include "server/worker/network/filter/filter_listeners.h"
@@ -121,6 +122,7 @@ static int compute_rules(const char *dir, const Network__Map *map, struct facts 
     input.own = map_peer(map, facts->worker->worker_id);
     input.addresses = facts->addresses;
     input.serves_balancers = filter_has_listeners(dir);
+    input.trusts_further_addresses = exceptions_have(dir, EXCEPTION_FURTHER_ADDRESSES);
     *out = filter_rules(&input);
     return 0;
 }

@@ -337,9 +337,10 @@ static void write_port_everywhere(struct draft *draft, const char *match, char *
 {
     if (!ruleset_set(draft->ruleset, KNOWN))
         add_known_addresses(draft);
-    buffer_append_format(
-        out, "%1$s iifname != \"lo\" iifname != \"cais*\" ip daddr != @" KNOWN " goto %2$s\n",
-        match, groups_public_chain(draft, group_ids, count).text);
+    if (!draft->input->trusts_further_addresses)
+        buffer_append_format(
+            out, "%1$s iifname != \"lo\" iifname != \"cais*\" ip daddr != @" KNOWN " goto %2$s\n",
+            match, groups_public_chain(draft, group_ids, count).text);
     buffer_append_format(out, "%s goto %s\n", match,
                          groups_chain(draft, group_ids, count, INGRESS).text);
 }

@@ -40,7 +40,8 @@ struct filter_input {
     /* This machine's addresses. Workers with one of them are on the same machine. */
     const uint32_t *addresses;
     size_t address_count;
-    bool serves_balancers; /* The worker has load balancer listeners. */
+    bool serves_balancers;         /* The worker has load balancer listeners. */
+    bool trusts_further_addresses; /* EXCEPTION_FURTHER_ADDRESSES (exceptions.h). */
     /* The guarded sockets that its node has open (filter_listeners.h). */
     Network__Listener *const *sockets;
     size_t socket_count;

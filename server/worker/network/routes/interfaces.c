@@ -174,3 +174,20 @@ int interface_remove(struct netlink *netlink, const char *name)
     r = netlink_request(netlink, NULL, NULL);
     return r == -ENODEV ? 0 : err_up(r);
 }
+
+static void on_link_kind(void *out_is_bridge, const struct nlmsghdr *message)
+{
+    const struct nlattr *kind = netlink_find_in(
+        netlink_find(message, sizeof(struct ifinfomsg), IFLA_LINKINFO), IFLA_INFO_KIND);
+
+    *(bool *)out_is_bridge = kind && strcmp(mnl_attr_get_str(kind), "bridge") == 0;
+}
+
+bool interface_is_bridge(struct netlink *netlink, int device)
+{
+    const struct ifinfomsg header = {.ifi_index = device};
+    bool is_bridge = false;
+
+    netlink_begin(netlink, RTM_GETLINK, 0, &header, sizeof header);
+    return netlink_request(netlink, on_link_kind, &is_bridge) == 0 && is_bridge;
+}

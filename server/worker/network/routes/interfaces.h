@@ -54,6 +54,8 @@ int loopback_remove(struct netlink *netlink, const struct cidr *address);
  * support the kind. */
 int interface_create(struct netlink *netlink, const char *name, const char *kind);
 
+bool interface_is_bridge(struct netlink *netlink, int device);
+
 /* An `mtu` of 0 leaves the MTU as it is. */
 int interface_set_up(struct netlink *netlink, int device, uint32_t mtu);
 
