@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "proto/limits/rpc.h"
+#include "server/api/ec2/map/map_encryption.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
 #include "server/base/mem.h"
+#include "server/base/text.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/dispatch/assignments.h"
 #include "server/migrations/state/agent_version.h"
@@ -90,6 +92,29 @@ static int check_address(const struct dispatch *dispatch, const Worker__Register
     if (r == TABLE_ABSENT)
         *out_problem = mem_format("the worker %s runs with --address %s: " SHARED_ADDRESS_ADVICE,
                                   other->name, other->address);
+    return r < 0 ? err_up(r) : 0;
+}
+
+/* The same if calls to its ports could not be encrypted. A worker that has had this address keeps
+ * it, so that its tasks keep running, and `cais doctor` reports it. */
+static int check_family(struct txn *txn, const Worker__RegisterRequest *request, char **out_problem)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    Network__TaskEncryption encryption;
+    uint64_t seq;
+    int r;
+
+    if (!address_evades_overlay(request->address))
+        return 0;
+    r = map_encryption(txn, &encryption);
+    if (r < 0 || encryption != NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON)
+        return err_up(r);
+    r = table_worker_seq(txn, request->worker_id, &seq) ?: table_worker(txn, seq, &worker);
+    if (r >= 0 && !(worker && text_equals(worker->address, request->address)))
+        *out_problem = mem_format(
+            "--address %s is IPv6, so calls to this worker's ports would not be encrypted: give it "
+            "an IPv4 address, or run `cais settings set task-encryption=off`",
+            request->address);
     return r < 0 ? err_up(r) : 0;
 }
 
@@ -331,6 +356,8 @@ int dispatch_register(struct dispatch *dispatch, struct rpc *rpc)
         r = check_removal(dispatch, rpc, &problem);
     if (r == 0 && seq == 0 && !problem)
         r = check_registration(dispatch, request, &problem);
+    if (r == 0 && seq == 0 && !problem)
+        r = check_family(dispatch->turn->txn, request, &problem);
     if (r < 0)
         return err_up(r);
     if (seq != 0)

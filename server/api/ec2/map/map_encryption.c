@@ -1,5 +1,6 @@
 #include "server/api/ec2/map/map_encryption.h"
 
+#include <arpa/inet.h>
 #include <netinet/in.h>
 
 #include "server/api/operator/settings/stored.h"
@@ -47,6 +48,13 @@ bool peer_is_remote(const Network__Peer *peer)
     if (!peer->host || text_equals(peer->address, "::1"))
         return false;
     return !ipv4_parse(peer->address, &address) || address >> IN_CLASSA_NSHIFT != IN_LOOPBACKNET;
+}
+
+bool address_evades_overlay(const char *address)
+{
+    struct in6_addr ipv6;
+
+    return inet_pton(AF_INET6, address, &ipv6) == 1 && !IN6_IS_ADDR_LOOPBACK(&ipv6);
 }
 
 bool peer_delays_encryption(const Network__Peer *peer)

@@ -8,7 +8,6 @@
 #include "server/base/err.h"
 #include "server/base/mem.h"
 #include "server/base/text.h"
-#include "server/model/network/cidr.h"
 
 #define TURN_OFF "To go without encryption, run `cais settings set task-encryption=off`."
 
@@ -56,12 +55,16 @@ static void inspect_peer(const struct search *search, const Network__Peer *peer,
         SEVERITY_RISK, "overlay",
         "Run it as root, with nftables and WireGuard, and without the setting overlay=never "
         "(docs/reference/networks.md)."};
-    static const struct finding_kind partial = {SEVERITY_RISK, "overlay",
-                                                "Upgrade it, and give it an IPv4 address."};
+    static const struct finding_kind partial = {SEVERITY_RISK, "overlay", "Upgrade it."};
+    static const struct finding_kind ipv6 = {
+        SEVERITY_PROBLEM, "overlay", "Drain it, and restart it with an IPv4 address. " TURN_OFF};
     static const struct finding_kind untried = {
         SEVERITY_RISK, "overlay", "Upgrade all workers, and fix what is reported about WireGuard."};
     const Network__Host *host = peer->host;
 
+    if (address_evades_overlay(peer->address))
+        inspection_add(search->inspection, &ipv6, subject,
+                       "its address is IPv6, so calls to its ports are not encrypted");
     if (!host->subnet)
         inspection_add_production(search->inspection, &unrouted, subject,
                                   "it has no routes, so its tasks' traffic is not encrypted");
@@ -71,8 +74,7 @@ static void inspect_peer(const struct search *search, const Network__Peer *peer,
              peer_delays_encryption(peer))
         inspection_add(search->inspection, &untried, subject,
                        "it is not ready to encrypt its tasks' traffic");
-    else if (search->actual == NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON &&
-             (host->n_ports == 0 || !ipv4_parse(peer->address, &(uint32_t){0})))
+    else if (search->actual == NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON && host->n_ports == 0)
         inspection_add_production(
             search->inspection, &partial, subject,
             "calls of other machines to its published ports are not encrypted");
