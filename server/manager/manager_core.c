@@ -58,6 +58,15 @@ static void record_level(struct manager *manager, const struct core_status *stat
     audit_trail_add(manager->audit, &line);
 }
 
+static void record_secrets(void *context, const struct secrets_read *read)
+{
+    const struct manager *manager = context;
+    struct buffer line = {0};
+
+    audit_secrets_print(read, core_loop_wall_ms(), manager->startup.self.member.name, &line);
+    audit_trail_add(manager->audit, &line);
+}
+
 static void publish_status(struct manager *manager)
 {
     struct core_status status;
@@ -274,6 +283,7 @@ int manager_open_core(struct manager *manager)
         .authority = {startup->credentials.authority.base, startup->credentials.authority.len},
         .authority_key = {startup->authority_key.base, startup->authority_key.len},
         .probe = manager->options.probe_port ? probe_machine : NULL,
+        .secrets_read = manager->audit ? record_secrets : NULL,
         .wake = wake,
         .work = queue_work,
         .context = manager,

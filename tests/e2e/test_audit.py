@@ -99,6 +99,40 @@ def test_reads_of_secret_values_are_recorded_without_the_values(lab):
     assert not any(value in json.dumps(records) for value in (SECRET, base64.b64encode(SECRET.encode()).decode(), login))
 
 
+def test_the_secrets_that_each_task_gets_are_recorded_without_the_values(lab):
+    ecs, secrets, ssm = lab.client(), lab.client(service="secretsmanager"), lab.client(service="ssm")
+    ecs.create_cluster()
+    login = secrets.create_secret(Name="given", SecretString=json.dumps({"user": "u", "password": SECRET}))["ARN"]
+    withheld = secrets.create_secret(Name="withheld", SecretString=SECRET)["ARN"]
+    names = [f"/given/{number}" for number in range(21)]  # More than one record holds.
+    for name in names:
+        ssm.put_parameter(Name=name, Type="SecureString", Value=SECRET)
+    role = make_role(lab, "fetcher", {"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Action": "*", "NotResource": withheld}]})
+
+    def run_with(references, count=1, **more):
+        ecs.register_task_definition(family="given", **more, containerDefinitions=[
+            {"name": "main", "image": "any", "memory": 16, "command": ["true"],
+             "secrets": [{"name": f"V{number}", "valueFrom": each} for number, each in enumerate(references)]}])
+        tasks = [task["taskArn"] for task in ecs.run_task(taskDefinition="given", count=count)["tasks"]]
+        wait_until("they have stopped", lambda: all(task["lastStatus"] == "STOPPED" for task in ecs.describe_tasks(tasks=tasks)["tasks"]))
+        return tasks
+
+    def reads_of(task, *words):
+        return [each for each in audit(lab, "--since", "1h", *words)[0] if each["additionalEventData"].get("task") == task]
+
+    for task in run_with([f"{login}:user::", f"{login}:password::", *names], count=2, executionRoleArn=role):
+        records = reads_of(task, "--user", "fetcher")
+        assert {(each["eventName"], resource["ARN"]) for each in records for resource in each["resources"]} == {
+            ("GetSecretValue", login), *(("GetParameters", f"arn:aws:ssm:us-east-1:{ACCOUNT}:parameter{name}") for name in names)}
+        assert {each["userIdentity"]["arn"] for each in records} == {f"arn:aws:sts::{ACCOUNT}:assumed-role/fetcher/{task.rsplit('/', 1)[1]}"}
+        assert all(each["additionalEventData"]["worker"] and "errorCode" not in each for each in records)
+    assert "fetcher" in reads_of(*run_with([withheld], executionRoleArn=role), "--resource", "withheld")[0]["errorMessage"]
+    assert reads_of(*run_with(["given"]), "--resource", "given")[0]["userIdentity"]["type"] == "AWSService"
+    assert not reads_of(*run_with([], executionRoleArn=role))
+    assert SECRET not in json.dumps(audit(lab, "--since", "1h")[0])
+
+
 def test_an_ecs_event_lists_the_created_resource_first_and_keeps_the_others(lab):
     ecs, trail = lab.client(), lab.client(service="cloudtrail")
 

@@ -24,6 +24,7 @@
 #include "storage/env/env.h"
 
 struct change;
+struct secrets_read;
 struct turn;
 
 struct core;
@@ -123,6 +124,8 @@ struct core_config {
     /* Probe a worker's machine, and call core_probe_answered() later if it answers. Returns whether
      * the probe was sent. Borrows its arguments. May be NULL. */
     bool (*probe)(void *context, const char *address, const struct machine_probe *probe);
+    /* Called for the secrets that a worker is about to be sent. Borrows `read`. May be NULL. */
+    void (*secrets_read)(void *context, const struct secrets_read *read);
     /* Requests a turn. Called from any thread. */
     void (*wake)(void *context);
     /* Called on the core's thread to run `work` on another thread, followed by a turn. If NULL, the

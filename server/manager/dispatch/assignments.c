@@ -23,6 +23,7 @@
 #include "server/manager/dispatch/aws_start.h"
 #include "server/manager/dispatch/connect_orders.h"
 #include "server/manager/dispatch/environment_files.h"
+#include "server/manager/dispatch/secret_reads.h"
 #include "server/manager/dispatch/secrets.h"
 #include "server/manager/manager_options.h"
 #include "server/migrations/state/levels.h"
@@ -324,9 +325,9 @@ struct assembly {
     struct dispatch *dispatch;
     State__Settings *settings;
     Worker__PullResponse *response;
-    uint64_t since;
+    uint64_t worker_seq, since;
     const Worker__PullRequest *request;
-    bool *starting; /* Per definition: whether the worker will start a task of it. */
+    bool *starting; /* Per assignment: whether the worker will start its task. */
     /* The last ones read, cached because many tasks share them. */
     State__Cluster *cluster;
     State__ServiceRevision *revision;
@@ -350,22 +351,18 @@ static size_t find_definition(const Worker__PullResponse *response, const State_
 }
 
 /* Each revision is added only once, because its definition may be large. */
-static int add_definition(struct assembly *all, const State__Task *task, bool is_starting)
+static int add_definition(struct assembly *all, const State__Task *task)
 {
     size_t at = find_definition(all->response, task);
     State__TaskDefinition *found = NULL;
     Worker__Definition *definition;
     int r;
 
-    if (at < all->response->n_definitions) {
-        all->starting[at] |= is_starting;
+    if (at < all->response->n_definitions)
         return 0;
-    }
     r = table_task_definition(all->dispatch->turn->txn, task->family, task->revision, &found);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    all->starting = mem_resize(all->starting, at + 1, sizeof *all->starting);
-    all->starting[at] = is_starting;
     definition = mem_new(Worker__Definition);
     worker__definition__init(definition);
     definition->family = mem_string(task->family);
@@ -657,6 +654,8 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
     worker__assignment__init(assignment);
     assignment->task_id = mem_string(task->id);
     assignment->stop = stop;
+    all->starting = mem_grow(all->starting, all->response->n_assignments, sizeof *all->starting);
+    all->starting[all->response->n_assignments] = starts && !stop;
     append_pointer((void ***)&all->response->assignments, &all->response->n_assignments,
                    assignment);
     r = task->member ? add_channel(all, task, assignment) : 0;
@@ -696,7 +695,7 @@ static int add_assignment(struct assembly *all, State__Task *task, const State__
         r = read_virtual(all, task, &assignment->virtual_address,
                          &assignment->virtual_address_served);
     if (r == 0)
-        r = add_definition(all, task, starts);
+        r = add_definition(all, task);
     if (r == 0 && starts)
         r = add_start_terms(all, task, assignment);
     if (r == 0 && starts)
@@ -790,7 +789,8 @@ static void refuse_start(Worker__Assignment *assignment, const char *problem)
                      mem_format("unable to use the execution role: %s", problem));
 }
 
-/* Add the secrets for the tasks with this definition, most of which have the same role. */
+/* Add the secrets for the tasks that will start with this definition, most of which have the same
+ * role. Running tasks already have theirs. */
 static int add_secrets_of(struct assembly *all, const Worker__Definition *definition,
                           bool may_defer)
 {
@@ -803,7 +803,7 @@ static int add_secrets_of(struct assembly *all, const Worker__Definition *defini
         Worker__Assignment *assignment = all->response->assignments[i];
         const char *role = task_execution_role(definition->spec, assignment->overrides);
 
-        if (assignment->stop || assignment->revision != definition->revision ||
+        if (!all->starting[i] || assignment->revision != definition->revision ||
             strcmp(assignment->family, definition->family) != 0)
             continue;
         if (!wanted.definition || !is_same(role, wanted.execution_role)) {
@@ -821,17 +821,19 @@ static int add_secrets_of(struct assembly *all, const Worker__Definition *defini
         }
         if (refusal)
             refuse_start(assignment, refusal);
+        if (r == 0)
+            r = secret_reads_report(all->dispatch, all->settings, all->worker_seq, assignment,
+                                    &wanted, all->response);
     }
     return err_up(r);
 }
 
-/* Only for tasks that will be started; running tasks already have their secrets. */
 static int add_secrets(struct assembly *all, bool with_files)
 {
     int r = 0;
 
     for (size_t i = 0; i < all->response->n_definitions && r == 0; i++)
-        if (all->starting[i] && all->response->definitions[i]->spec &&
+        if (all->response->definitions[i]->spec &&
             secret_files_are_used(all->response->definitions[i]->spec) == with_files)
             r = add_secrets_of(all, all->response->definitions[i], with_files);
     return err_up(r);
@@ -841,7 +843,10 @@ int dispatch_orders(struct dispatch *dispatch, uint64_t worker_seq,
                     const Worker__PullRequest *request, const struct pending_orders *pending,
                     Worker__PullResponse **out)
 {
-    struct assembly all = {.dispatch = dispatch, .since = request->version, .request = request};
+    struct assembly all = {.dispatch = dispatch,
+                           .worker_seq = worker_seq,
+                           .since = request->version,
+                           .request = request};
     int r = table_settings(dispatch->turn->txn, &all.settings);
 
     *out = NULL;

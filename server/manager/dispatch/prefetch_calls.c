@@ -11,6 +11,7 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/manager/dispatch/assignments.h"
+#include "server/manager/dispatch/secret_reads.h"
 
 /* ---- an order */
 
@@ -30,11 +31,12 @@ static void add_image(Prefetch__Order *order, const Ecs__ContainerDefinition *co
 }
 
 /* The worker runs no task of the definition yet, so it gets none of its other secrets. */
-static int add_logins(struct dispatch *dispatch, const Ecs__RegisterTaskDefinitionRequest *spec,
-                      Prefetch__Order *order)
+static int add_logins(struct dispatch *dispatch, uint64_t worker_seq,
+                      const Ecs__RegisterTaskDefinitionRequest *spec, Prefetch__Order *order)
 {
     Ecs__RegisterTaskDefinitionRequest bare = ECS__REGISTER_TASK_DEFINITION_REQUEST__INIT;
     Ecs__ContainerDefinition containers[LIMIT_CONTAINERS], *pointers[LIMIT_CONTAINERS];
+    const struct secrets_wanted wanted = {&bare, spec->execution_role_arn};
     Worker__PullResponse found = WORKER__PULL_RESPONSE__INIT;
     scope(settings_record_free) State__Settings *settings = NULL;
     int r = table_settings(dispatch->turn->txn, &settings);
@@ -50,15 +52,16 @@ static int add_logins(struct dispatch *dispatch, const Ecs__RegisterTaskDefiniti
         containers[i].repository_credentials =
             spec->container_definitions[i]->repository_credentials;
     }
-    r = dispatch_add_external_values(
-        dispatch, settings, &(struct secrets_wanted){&bare, spec->execution_role_arn}, &found);
+    r = dispatch_add_external_values(dispatch, settings, &wanted, &found);
+    if (r == 0)
+        r = secret_reads_report(dispatch, settings, worker_seq, NULL, &wanted, &found);
     MOVE_LIST(order, secrets, &found, secrets);
     return err_up(r);
 }
 
 /* It has no images if the definition no longer exists. */
-static int fill_order(struct dispatch *dispatch, const struct fit_candidate *candidate,
-                      Prefetch__Order *order)
+static int fill_order(struct dispatch *dispatch, uint64_t worker_seq,
+                      const struct fit_candidate *candidate, Prefetch__Order *order)
 {
     scope(deployment_record_free) State__Deployment *deployment = NULL;
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
@@ -79,7 +82,7 @@ static int fill_order(struct dispatch *dispatch, const struct fit_candidate *can
         add_image(order, spec->container_definitions[i], revision);
     message_free((ProtobufCMessage *)revision);
     order->execution_role = mem_string(spec->execution_role_arn ? spec->execution_role_arn : "");
-    return err_up(r < 0 ? r : add_logins(dispatch, spec, order));
+    return err_up(r < 0 ? r : add_logins(dispatch, worker_seq, spec, order));
 }
 
 /* ---- the response */
@@ -123,7 +126,7 @@ int prefetch_calls_answer(struct dispatch *dispatch, uint64_t worker_seq, struct
         listing.response->order = order;
         order->deployment = listing.next.deployment_seq;
         order->service = mem_string(listing.next.service);
-        r = fill_order(dispatch, &listing.next, order);
+        r = fill_order(dispatch, worker_seq, &listing.next, order);
     }
     if (r < 0)
         return err_up(r);

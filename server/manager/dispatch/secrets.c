@@ -28,6 +28,7 @@ struct requester {
     struct principal *role; /* The execution role; NULL if it was never created. */
     const char *role_arn;   /* As in the task; "" without a role. */
     uint64_t now_ms;
+    Worker__PullResponse *response;
 };
 
 /* Check the action that ECS performs as the execution role. If it is denied, sets *out_problem,
@@ -61,24 +62,25 @@ static size_t size_of(const Worker__PullResponse *response)
     return size;
 }
 
-static bool has_secret(const Worker__PullResponse *response, const char *value_from,
-                       const char *role)
+const Worker__Secret *dispatch_secret_in(const Worker__PullResponse *response,
+                                         const char *value_from, const char *role)
 {
     for (size_t i = 0; i < response->n_secrets; i++)
         if (strcmp(response->secrets[i]->value_from, value_from) == 0 &&
             strcmp(response->secrets[i]->execution_role, role) == 0)
-            return true;
-    return false;
+            return response->secrets[i];
+    return NULL;
 }
 
-static int add_secret(const struct requester *requester, const char *value_from,
-                      Worker__PullResponse *response)
+static int add_secret(void *context, const char *value_from)
 {
+    const struct requester *requester = context;
+    Worker__PullResponse *response = requester->response;
     struct found_value found = {0};
     Worker__Secret *secret;
     int r = 0;
 
-    if (!value_from || has_secret(response, value_from, requester->role_arn))
+    if (dispatch_secret_in(response, value_from, requester->role_arn))
         return 0;
     if (size_of(response) > LIMIT_SECRETS_SENT_BYTES)
         found.problem =
@@ -104,9 +106,8 @@ static int add_secret(const struct requester *requester, const char *value_from,
     return 0;
 }
 
-static int add_all(const struct requester *requester,
-                   const Ecs__RegisterTaskDefinitionRequest *definition,
-                   Worker__PullResponse *response)
+int dispatch_each_secret(const Ecs__RegisterTaskDefinitionRequest *definition,
+                         int (*each)(void *context, const char *value_from), void *context)
 {
     int r = 0;
 
@@ -116,12 +117,13 @@ static int add_all(const struct requester *requester,
         const Ecs__LogConfiguration *logging = firelens_logging(container);
 
         for (size_t j = 0; j < container->n_secrets && r == 0; j++)
-            if (!secret_file_image(container->secrets[j]))
-                r = add_secret(requester, container->secrets[j]->value_from, response);
+            if (container->secrets[j]->value_from && !secret_file_image(container->secrets[j]))
+                r = each(context, container->secrets[j]->value_from);
         for (size_t j = 0; logging && j < logging->n_secret_options && r == 0; j++)
-            r = add_secret(requester, logging->secret_options[j]->value_from, response);
-        if (registry && r == 0)
-            r = add_secret(requester, registry->credentials_parameter, response);
+            if (logging->secret_options[j]->value_from)
+                r = each(context, logging->secret_options[j]->value_from);
+        if (registry && registry->credentials_parameter && r == 0)
+            r = each(context, registry->credentials_parameter);
     }
     return err_up(r);
 }
@@ -142,7 +144,7 @@ int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
 {
     scope(principal_free) struct principal *role = NULL;
     struct requester requester = {
-        .txn = txn, .settings = settings, .role_arn = "", .now_ms = now_ms};
+        .txn = txn, .settings = settings, .role_arn = "", .now_ms = now_ms, .response = response};
     int r;
 
     if (!task_definition_uses_secrets(wanted->definition))
@@ -154,7 +156,7 @@ int dispatch_add_secrets(struct txn *txn, const State__Settings *settings,
         requester.role = role;
         requester.role_arn = wanted->execution_role ? wanted->execution_role : "";
     }
-    return err_up(add_all(&requester, wanted->definition, response));
+    return err_up(dispatch_each_secret(wanted->definition, add_secret, &requester));
 }
 
 int dispatch_check_role(struct txn *txn, const State__Settings *settings,

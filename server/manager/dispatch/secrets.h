@@ -16,6 +16,14 @@ struct secrets_wanted {
 
 struct principal;
 
+/* Call `each` for the references to secrets that workers fetch for a definition, until it fails. */
+int dispatch_each_secret(const Ecs__RegisterTaskDefinitionRequest *definition,
+                         int (*each)(void *context, const char *value_from), void *context);
+
+/* Return the response's entry for a reference and a role's ARN, or NULL. */
+const Worker__Secret *dispatch_secret_in(const Worker__PullResponse *response,
+                                         const char *value_from, const char *role);
+
 /* Find the task's execution role, even if it was deleted. *out stays NULL if the role was never
  * created; otherwise the caller frees it. */
 int dispatch_find_role(struct txn *txn, const State__Settings *settings,

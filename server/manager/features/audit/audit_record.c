@@ -8,6 +8,7 @@
 #include "proto/codec/message.h"
 #include "server/api/cloudtrail/lookup.h"
 #include "server/api/cloudtrail/resource_type.h"
+#include "server/api/ecs/task/task_role.h"
 #include "server/api/iam/names.h"
 #include "server/api/operation.h"
 #include "server/api/redact.h"
@@ -322,6 +323,7 @@ static void add_cais_data(const struct audit_record *record, const struct audit_
     buffer_append_text(out, ",\"additionalEventData\":{");
     add_text(out, "manager", call->manager);
     add_text(out, "task", record->task);
+    add_text(out, "worker", call->worker);
     if (call->has_uid)
         buffer_append_format(out, ",\"uid\":%u", call->uid);
     if (record->verdicts.len > 0) {
@@ -367,16 +369,87 @@ void audit_record_print(const struct audit_record *record, const struct audit_ca
     add_cais_data(record, call, out);
 }
 
-void audit_event_print(const char *name, uint64_t now_ms, const char *manager, const char *detail,
-                       struct buffer *out)
+/* ---- records without a client */
+
+static void generate_request_id(uint64_t seed, char out[EVENT_ID_CHARS + 1])
 {
-    char random[EVENT_ID_CHARS + 1], id[EVENT_ID_CHARS + 1];
-    uint64_t seed = now_ms;
     struct rng rng;
 
     (void)random_bytes(&seed, sizeof seed);
     rng_seed(&rng, seed);
-    rng_uuid(&rng, random);
+    rng_uuid(&rng, out);
+}
+
+static void add_reader(struct audit_record *record, const struct secrets_read *read)
+{
+    struct buffer *out = &record->identity;
+
+    buffer_append_text(out, "{");
+    add_text(out, "type", read->role ? "AssumedRole" : "AWSService");
+    add_text(out, "invokedBy", TASKS_PRINCIPAL);
+    if (read->role) {
+        scope(text_free) char *principal = mem_format("%s:%s", read->role->id, read->session);
+        scope(text_free) char *arn = mem_format("arn:aws:sts::%s:assumed-role/%s/%s",
+                                                record->account, read->role->name, read->session);
+
+        add_text(out, "principalId", principal);
+        add_text(out, "arn", arn);
+        add_text(out, "accountId", record->account);
+        buffer_append_text(out, ",\"sessionContext\":{\"attributes\":{}");
+        add_issuer(record, read->settings, read->role);
+        buffer_append_text(out, "}");
+    }
+    buffer_append_text(out, "}");
+}
+
+static void add_requested(struct audit_record *record, const struct secrets_read *read,
+                          bool are_parameters)
+{
+    struct buffer *out = &record->request;
+
+    buffer_append_text(out, are_parameters ? "{\"names\":[" : "{\"secretId\":");
+    for (size_t i = 0; i < read->count; i++) {
+        buffer_append_text(out, i > 0 ? "," : "");
+        json_print_text(read->arns[i], out);
+        add_resource(record, read->arns[i]);
+    }
+    buffer_append_text(out, are_parameters ? "]}" : "}");
+}
+
+void audit_secrets_print(const struct secrets_read *read, uint64_t now_ms, const char *manager,
+                         struct buffer *out)
+{
+    const bool are_parameters = arn_resource_part(read->arns[0], "ssm") != NULL;
+    struct audit_record *record = audit_record_new();
+    char request_id[EVENT_ID_CHARS + 1];
+    const struct audit_call call = {
+        .operation = operation_named(are_parameters ? "AmazonSSM.GetParameters"
+                                                    : "secretsmanager.GetSecretValue"),
+        .now_ms = now_ms,
+        .request_id = request_id,
+        .manager = manager,
+        .source = TASKS_PRINCIPAL,
+        .worker = read->worker,
+        .error = read->problem ? "ResourceInitializationError" : NULL,
+        .message = read->problem,
+    };
+
+    generate_request_id(now_ms, request_id);
+    record->account = mem_string(read->settings->account);
+    record->region = mem_string(read->settings->region);
+    record->task = read->task_arn ? mem_string(read->task_arn) : NULL;
+    add_reader(record, read);
+    add_requested(record, read, are_parameters);
+    audit_record_print(record, &call, out);
+    audit_record_free(record);
+}
+
+void audit_event_print(const char *name, uint64_t now_ms, const char *manager, const char *detail,
+                       struct buffer *out)
+{
+    char random[EVENT_ID_CHARS + 1], id[EVENT_ID_CHARS + 1];
+
+    generate_request_id(now_ms, random);
     event_id_generate(now_ms, random, id);
     buffer_append_format(out, RECORD_HEAD "%s\",\"eventVersion\":\"1.11\"", id);
     add_time(out, "eventTime", now_ms);

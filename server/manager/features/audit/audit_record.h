@@ -4,7 +4,7 @@
  * at the end.
  *
  * Secrets are never included (server/api/redact.h). Cais's additions to CloudTrail's members are in
- * additionalEventData: the manager, the task and the statements.
+ * additionalEventData: the manager, the task, its worker and the statements.
  */
 #pragma once
 
@@ -59,6 +59,7 @@ struct audit_call {
     const char *request_id; /* A version 4 UUID. */
     const char *manager;
     const char *source, *agent;
+    const char *worker;          /* The one that is sent the result. */
     const char *error, *message; /* Set if the call was refused. */
     bool has_uid;                /* `uid` identifies the user of the operator's socket. */
     unsigned uid;
@@ -67,6 +68,22 @@ struct audit_call {
 /* Append the record as one line, without the newline. */
 void audit_record_print(const struct audit_record *record, const struct audit_call *call,
                         struct buffer *out);
+
+/* A secret, or some parameters, that a worker is sent. It has no values. */
+struct secrets_read {
+    const State__Settings *settings;
+    const State__Identity *role; /* The execution role, or NULL. */
+    const char *session;         /* The name of the role's session. */
+    const char *task_arn;        /* NULL if the worker only pulls an image. */
+    const char *worker;
+    const char *arns[RECORD_RESOURCES];
+    size_t count;        /* At least 1. */
+    const char *problem; /* Why the worker gets no value, or NULL. */
+};
+
+/* Append the record of the call that ECS would make: GetSecretValue or GetParameters. */
+void audit_secrets_print(const struct secrets_read *read, uint64_t now_ms, const char *manager,
+                         struct buffer *out);
 
 /* Append the record of something that the cluster did by itself as a result of an operator's
  * action. `detail` is the JSON object for requestParameters. */
