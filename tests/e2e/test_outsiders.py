@@ -112,6 +112,23 @@ def test_plain_http_is_refused_with_the_way_forward(cluster):
     assert "not a comma-separated list" in guide.shell(cluster.machine, "cais settings set http-clients=10.0.0.1,", check=False).stderr
 
 
+def test_the_console_is_not_served_over_plain_http(cluster):
+    def status(path, flags="", scheme="http"):
+        return cluster.get(path, f"-o /dev/null -w '%{{http_code}} %{{redirect_url}}' {flags}", scheme).strip()
+
+    secure = f"https://{cluster.address}:{machines.API_PORT}/console"
+    for path in ("/console", "/console/", "/console/index.html", "/console/manager.json"):
+        assert (status(path), status(path, scheme="https")) == (f"302 {secure}", "200")
+    assert cluster.get("/", "-L -H 'Accept: text/html' -o /dev/null -w '%{http_code} %{url_effective}'", "http") == f"200 {secure}"
+    for header in ("X-Forwarded-Proto: https", "Forwarded: proto=https", "Host: proxy.example", "Host: [::1]", "Host: a@b:1", "Host:"):
+        assert status("/console", f"-0 -H '{header}'") == "403", header
+    assert "<html" in cluster.machine.run("curl", "-s", "--interface", "127.0.0.1", f"http://{cluster.address}:{machines.API_PORT}/console").stdout
+
+    cluster.cais(f"settings set http-clients={OUTSIDER}")
+    assert status("/console") == "200"
+    cluster.cais("settings unset http-clients")
+
+
 def test_metrics_and_the_full_status_need_a_key(cluster):
     for flags, scheme in (("", "https"), ("", "http"), (f"-u {KEY}", "http"), (f'-u "$AWS_ACCESS_KEY_ID:{"x" * 40}"', "https"), ("-u :", "https")):
         assert "/metrics needs HTTPS" in cluster.get("/metrics", flags, scheme)

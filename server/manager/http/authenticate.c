@@ -494,14 +494,19 @@ static void record_plain_caller(const struct http_exchange *exchange, const stru
                      who ?: "");
 }
 
+bool exchange_needs_https(const struct http_exchange *exchange)
+{
+    return exchange->api->config.listen && is_plain_from_outside(exchange) &&
+           !outsiders_admit(exchange->api->config.outsiders, OUTSIDER_HTTP, client_of(exchange));
+}
+
 Command__Problem *connection_problem(const struct http_exchange *exchange)
 {
     if (exchange->api->config.any_key && !exchange->from_task && may_be_rebound(exchange))
         return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                            "This manager accepts any key, so a browser must reach it by IP "
                            "address, as localhost, or over HTTPS.");
-    if (!is_plain_from_outside(exchange) ||
-        outsiders_admit(exchange->api->config.outsiders, OUTSIDER_HTTP, client_of(exchange)))
+    if (!exchange_needs_https(exchange))
         return NULL;
     return problem_new(COMMAND__ERROR_CODE__ERROR_ACCESS_DENIED,
                        "This manager accepts requests from other machines over HTTPS only: use "

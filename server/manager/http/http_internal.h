@@ -260,6 +260,8 @@ Command__Problem *caller_problem(const struct http_exchange *exchange, struct ca
  * connection, regardless of policies. Return NULL, or a problem that the caller frees. */
 Command__Problem *operation_problem(const struct http_exchange *exchange,
                                     const Sts__Session *session);
+/* Return whether the request uses plain HTTP, from a machine that may not. */
+bool exchange_needs_https(const struct http_exchange *exchange);
 /* Refuse a connection whoever the caller is, such as plain HTTP from another machine. Return NULL,
  * or a problem that the caller frees. */
 Command__Problem *connection_problem(const struct http_exchange *exchange);

@@ -124,10 +124,48 @@ static enum MHD_Result answer_manager(struct http_exchange *exchange)
     return answer_text(exchange, MHD_HTTP_OK, "application/json", &body);
 }
 
+static enum MHD_Result redirect(struct http_exchange *exchange, const char *location)
+{
+    struct MHD_Response *response =
+        MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT);
+
+    mem_must_have(response);
+    MHD_add_response_header(response, MHD_HTTP_HEADER_LOCATION, location);
+    return answer_with(exchange, MHD_HTTP_FOUND, response);
+}
+
+/* Return whether a Host header is HOST:PORT, which then serves HTTPS too. */
+static bool is_host_and_port(const char *host)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:[]";
+    const char *colon = strrchr(host, ':');
+
+    return colon && colon[1] && !strchr(colon, ']') && !host[strspn(host, allowed)];
+}
+
+/* Users type a key into the page, so it must not be served where anyone could change it. Through a
+ * proxy that terminates TLS, a redirect would only lead here again. */
+static enum MHD_Result answer_plain_http(struct http_exchange *exchange)
+{
+    const char *host = header(exchange, MHD_HTTP_HEADER_HOST);
+    scope(text_free) char *location = mem_format("https://%s" ROOT, host);
+
+    if (is_host_and_port(host) && !exchange_header(exchange, "X-Forwarded-Proto") &&
+        !exchange_header(exchange, "Forwarded"))
+        return redirect(exchange, location);
+    return answer_http(exchange, MHD_HTTP_FORBIDDEN, "AccessDeniedException",
+                       "Other machines get the console over HTTPS only. A proxy must use HTTPS "
+                       "too, or be listed in the setting http-clients.",
+                       NULL);
+}
+
 enum MHD_Result answer_console_file(struct http_exchange *exchange)
 {
     scope(text_free) char *name = requested_name(exchange);
 
+    if (exchange_needs_https(exchange))
+        return answer_plain_http(exchange);
     if (strcmp(name, "manager.json") == 0)
         return answer_manager(exchange);
     for (const struct console_file *file = console_files; file->name; file++)
@@ -145,10 +183,5 @@ bool is_browser_visit(const struct http_exchange *exchange)
 
 enum MHD_Result answer_console_redirect(struct http_exchange *exchange)
 {
-    struct MHD_Response *response =
-        MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT);
-
-    mem_must_have(response);
-    MHD_add_response_header(response, MHD_HTTP_HEADER_LOCATION, ROOT);
-    return answer_with(exchange, MHD_HTTP_FOUND, response);
+    return redirect(exchange, ROOT);
 }
