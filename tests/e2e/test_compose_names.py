@@ -77,6 +77,27 @@ def test_a_volume_of_the_same_name_stays_with_its_project(lab, projects, last_us
     assert "app_x_data" not in compose.volumes(lab)
 
 
+def test_volumes_that_only_run_has_used_stay_with_their_project(lab, projects):
+    def revisions():
+        return [arn for arn in lab.client().list_task_definitions(status="INACTIVE")["taskDefinitionArns"] if "/job_x-" in arn]
+
+    first, second = projects("job_x"), projects("job")
+    first.write({"tool": box()}, volumes={"a": {}, "b": {}})
+    second.write({"web": box()})
+    for words in (("-v", "a:/data"), ("-v", "b:/data"), ("-v", "a:/data", "--name", "again"), ()):
+        first.run("run", *words, "tool", "true")
+    assert len(revisions()) == 2
+    first.run("down")
+    for key in ("x_a", "x_b"):
+        second.write({"web": box(volumes=[f"{key}:/data"])}, volumes={key: {}})
+        assert f"the volume job_{key} has the data of the project job_x" in second.fails()
+        second.run("down", "--volumes")
+    assert {"job_x_a", "job_x_b"} <= set(compose.volumes(lab))
+    first.write({"tool": box(volumes=["a:/a", "b:/b"])}, volumes={"a": {}, "b": {}})
+    first.run("down", "--volumes")
+    assert not revisions() and not {"job_x_a", "job_x_b"} & set(compose.volumes(lab))
+
+
 def test_a_project_deletes_its_volume_after_another_has_mounted_it(lab, projects):
     owner, guest = projects("shop"), projects("backup")
     owner.write({"db": box(volumes=["data:/data"])}, volumes={"data": {}})

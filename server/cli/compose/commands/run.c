@@ -2,8 +2,8 @@
  * `cais compose run`: runs a command in a new task of a service.
  *
  * The service is planned as a job with the flags' changes, and its dependencies are deployed. The
- * task gets a definition in a family of its own, which is deleted afterwards. Its container starts
- * when this process has attached to it (server/model/task/attach.h).
+ * task gets a definition in a family of its own, which is discarded afterwards. Its container
+ * starts when this process has attached to it (server/model/task/attach.h).
  */
 #include <stdio.h>
 

@@ -178,6 +178,12 @@ json_t *definition_newest(struct deploy *deploy, const struct plan_service *serv
     return is_own(deploy, described) ? described : NULL;
 }
 
+/* Each `run` may mount other volumes, so no revision of its family replaces another. */
+static bool is_one_off(const char *family)
+{
+    return text_ends_with(family, ONE_OFF_SUFFIX) || text_ends_with(family, NAMED_SUFFIX);
+}
+
 json_t *definitions_newest(struct deploy *deploy, const char *prefix)
 {
     json_t *all = pool_pack(deploy->project, "[]");
@@ -185,14 +191,15 @@ json_t *definitions_newest(struct deploy *deploy, const char *prefix)
     foreach_item (item, call_list(deploy, ECS "ListTaskDefinitionFamilies", "families", "{s:s*}",
                                   "familyPrefix", prefix)) {
         const char *family = json_string_value(item);
-        const char *arn = text_at(list_revisions(deploy, family, "ACTIVE"), "0");
+        json_t *arns = list_revisions(deploy, family, "ACTIVE");
 
-        if (!arn)
-            arn = text_at(list_revisions(deploy, family, "INACTIVE"), "0");
-        if (arn)
-            json_array_append(all, call_unless(deploy, "*@(ClientException|AccessDenied*)",
-                                               ECS "DescribeTaskDefinition", "{s:s, s:[s]}",
-                                               "taskDefinition", arn, "include", "TAGS"));
+        if (json_array_size(arns) == 0 || is_one_off(family))
+            json_array_extend(arns, list_revisions(deploy, family, "INACTIVE"));
+        foreach_item (arn, arns)
+            if (arn_index == 0 || is_one_off(family))
+                json_array_append(all, call_unless(deploy, "*@(ClientException|AccessDenied*)",
+                                                   ECS "DescribeTaskDefinition", "{s:O, s:[s]}",
+                                                   "taskDefinition", arn, "include", "TAGS"));
     }
     return all;
 }
@@ -215,12 +222,46 @@ void definition_delete(struct deploy *deploy, const char *arn)
     call(deploy, ECS "DeleteTaskDefinitions", "{s:[s]}", "taskDefinitions", arn);
 }
 
+/* Return the set of a described definition's shared volumes. */
+static json_t *shared_volumes(struct project *project, const json_t *described)
+{
+    json_t *names = pool_pack(project, "{}");
+
+    foreach_item (volume, value_at(described, "taskDefinition.volumes"))
+        if (text_equals(text_at(volume, "dockerVolumeConfiguration.scope"), "shared"))
+            set_add(names, text_at(volume, "name"));
+    return names;
+}
+
+/* Return whether the revision has a shared volume that no finished `run` of the project has. */
+static bool has_new_volume(struct deploy *deploy, const char *arn)
+{
+    json_t *names = shared_volumes(deploy->project, describe(deploy, arn));
+
+    foreach_item (item, json_object_size(names) > 0 ? list_families(deploy) : NULL) {
+        const char *family = json_string_value(item);
+
+        foreach_item (other,
+                      is_one_off(family) ? list_revisions(deploy, family, "INACTIVE") : NULL) {
+            const json_t *described = describe(deploy, json_string_value(other));
+
+            if (is_own(deploy, described) && !text_equals(json_string_value(other), arn))
+                foreach_member (name, shared_volumes(deploy->project, described))
+                    json_object_del(names, name.key);
+        }
+    }
+    return json_object_size(names) > 0;
+}
+
 void definition_discard(struct deploy *deploy, const char *arn)
 {
     json_t *errors = deploy->project->errors;
 
     deploy->project->errors = pool_pack(deploy->project, "{}");
-    definition_delete(deploy, arn);
+    if (has_new_volume(deploy, arn))
+        deregister(deploy, arn);
+    else
+        definition_delete(deploy, arn);
     deploy->project->errors = errors;
 }
 
@@ -321,14 +362,19 @@ static const char *find_pinned(struct deploy *deploy, const char *family, json_t
     return found;
 }
 
+static bool has_shared_volume(const json_t *described)
+{
+    return array_find(value_at(described, "taskDefinition.volumes"),
+                      "dockerVolumeConfiguration.scope", "shared") != NULL;
+}
+
 /* Return the newest revision that mounts a shared volume, or NULL. */
 static const char *find_with_volume(struct deploy *deploy, json_t *arns)
 {
     foreach_item (item, arns) {
         const json_t *described = describe(deploy, json_string_value(item));
 
-        if (is_own(deploy, described) && array_find(value_at(described, "taskDefinition.volumes"),
-                                                    "dockerVolumeConfiguration.scope", "shared"))
+        if (is_own(deploy, described) && has_shared_volume(described))
             return json_string_value(item);
     }
     return NULL;
@@ -359,7 +405,8 @@ static void prune_family(struct deploy *deploy, const char *family, bool keeps_p
             add_uses(deploy->project, described, used);
         else if (!is_own(deploy, described))
             continue;
-        else if (!text_equals(pinned, arn))
+        else if (!text_equals(pinned, arn) &&
+                 !(keeps_pin && is_one_off(family) && has_shared_volume(described)))
             definition_delete(deploy, arn);
         else if (item_index < active_count)
             deregister(deploy, arn);

@@ -34,15 +34,16 @@ json_t *definition_in_use(struct deploy *deploy, const struct plan_service *serv
 json_t *definition_newest(struct deploy *deploy, const struct plan_service *service);
 
 /* Describe the newest revision of each family with this prefix (may be NULL), whoever registered
- * it, if the caller may read it. */
+ * it, if the caller may read it. Of the families of `run`, describe all. */
 json_t *definitions_newest(struct deploy *deploy, const char *prefix);
 
 /* Return a docker label of a described definition, or NULL. */
 const char *definition_label(const json_t *described, const char *key);
 
 void definition_delete(struct deploy *deploy, const char *arn);
-/* The same, even after an error, and without adding one: the next `up` or `down` makes up for it.
- */
+/* The same for a revision of `run`, even after an error, and without adding one: the next `up` or
+ * `down` makes up for it. The first one with a shared volume stays, inactive, and shows whose that
+ * is. */
 void definition_discard(struct deploy *deploy, const char *arn);
 
 /* Store the plan's secrets, and call logins_apply(). */
