@@ -94,7 +94,7 @@ int log_owner(struct txn *txn, uint64_t id)
     if (r < 0)
         return err_up(r);
     if (owner != 0)
-        return owner == id ? 0 : err_new(-EPERM);
+        return owner == id ? 0 : err_new(-ENOTUNIQ);
     return err_up(words_put(txn, "owner", &id, 1));
 }
 

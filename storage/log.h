@@ -52,8 +52,8 @@ int log_identity_get(struct txn *txn, struct log_identity *out);
 int log_format(struct txn *txn);
 int log_format_check(struct txn *txn); /* Only checks; a missing version is accepted. */
 
-/* Write or check the id of the manager that owns this state. -EPERM: it is another manager's. Two
- * managers with one id would vote twice in a term. */
+/* Write or check the id of the manager that owns this state. -ENOTUNIQ: it is another manager's.
+ * Two managers with one id would vote twice in a term. */
 int log_owner(struct txn *txn, uint64_t id);
 
 /* This manager's identity, stored before it has a log: its id, which log_owner then checks, its

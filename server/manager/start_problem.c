@@ -71,7 +71,7 @@ char *start_problem(struct env *env, int r)
                           "remove its --max-level if it has one, or else start the newer version "
                           "of cais again (this version supports levels up to %u)",
                           levels_known.highest);
-    case -EPERM:
+    case -ENOTUNIQ:
         return mem_string("it is the state of another manager");
     case -ENOKEY:
         return mem_string("the state is encrypted with a different key than the one in its "

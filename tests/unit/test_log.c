@@ -213,7 +213,7 @@ TEST(a_log_has_one_owner)
 {
     ck_assert_int_eq(log_owner(txn, 2), 0);
     ck_assert_int_eq(log_owner(txn, 2), 0);
-    ck_assert_int_eq(log_owner(txn, 1), -EPERM);
+    ck_assert_int_eq(log_owner(txn, 1), -ENOTUNIQ);
 }
 
 TEST(the_journaled_log_state_is_readable_without_a_transaction)

@@ -108,6 +108,16 @@ TEST(newer_and_older_formats_have_distinct_messages)
     ck_assert_message(r, "this version reads format 2");
 }
 
+TEST(only_a_wrong_owner_is_reported_as_another_managers_state)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+
+    ck_assert_int_eq(env_write(env, &txn), 0);
+    ck_assert_int_eq(log_owner(txn, 1), 0);
+    ck_assert_message(log_owner(txn, 2), "it is the state of another manager");
+    ck_assert_message(-EPERM, "Operation not permitted");
+}
+
 TEST(errors_have_messages_without_an_open_database)
 {
     struct env *was = env;
