@@ -128,16 +128,14 @@ char *service_without_role_refusal(struct access *access)
 
 int service_role_is_unchecked(struct txn *txn, const struct principal *role, bool *out)
 {
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *setting;
-    int r = stored_settings_get(txn, &stored);
+    scope(text_free) char *names = NULL;
+    int r = stored_setting_read(txn, UNCHECKED_ROLES_SETTING, &names);
 
     if (r < 0)
         return err_up(r);
-    setting = stored_settings_find(stored, UNCHECKED_ROLES_SETTING);
-    *out = setting && text_equals(setting->value, "*");
+    *out = text_equals(names, "*");
     /* A name may contain commas, so spaces separate them. */
-    for (const char *at = setting ? setting->value : ""; *at && !*out; at += strspn(at, " ")) {
+    for (const char *at = names ?: ""; *at && !*out; at += strspn(at, " ")) {
         const size_t len = strcspn(at, " ");
 
         *out = len == strlen(role->record->name) && strncmp(at, role->record->name, len) == 0;

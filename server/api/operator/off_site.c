@@ -12,13 +12,6 @@
 
 enum { TAG_CHARS = 8 };
 
-static const char *stored_text(const Operator__StoredSettings *stored, const char *name)
-{
-    const Operator__StoredSetting *setting = stored_settings_find(stored, name);
-
-    return setting && *setting->value ? setting->value : NULL;
-}
-
 /* With backup-key, the operator finds the recovery key in a backup of the state. */
 int off_site_read(struct txn *txn, struct off_site *out)
 {
@@ -27,16 +20,16 @@ int off_site_read(struct txn *txn, struct off_site *out)
     scope(backups_record_free) State__Backups *backups = NULL;
     int r = stored_settings_get(txn, &stored);
 
-    if (r < 0 || !stored_text(stored, "backup-copy"))
+    if (r < 0 || !stored_settings_value(stored, "backup-copy"))
         return err_up(r);
     r = table_settings(txn, &settings);
     if (r == 0)
         r = table_backups(txn, &backups);
     if (r != 0 || settings_are_before(settings, LEVEL_DEFAULT_BACKUPS) || !*backups->recovery_key ||
-        (!backups->is_key_exported && !stored_text(stored, "backup-key")))
+        (!backups->is_key_exported && !stored_settings_value(stored, "backup-key")))
         return r < 0 ? err_up(r) : 0;
-    out->place = mem_string(stored_text(stored, "backup-copy"));
-    out->rclone_config = mem_string(stored_text(stored, "backup-rclone-config"));
+    out->place = mem_string(stored_settings_value(stored, "backup-copy"));
+    out->rclone_config = mem_string(stored_settings_value(stored, "backup-rclone-config"));
     out->password = repository_derive(backups->recovery_key, "password");
     out->tag = repository_derive(backups->recovery_key, "tag");
     out->tag[TAG_CHARS] = '\0';

@@ -43,12 +43,10 @@ static int is_referenced(struct txn *txn, const char *name, bool *out)
           "spec.container_definitions.log_configuration.secret_options.value_from",
           "spec.container_definitions.repository_credentials.credentials_parameter"}},
     };
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    int r = stored_settings_get(txn, &stored);
-    const Operator__StoredSetting *setting =
-        r == 0 ? stored_settings_find(stored, "rds-backup-secret") : NULL;
+    scope(text_free) char *of_backups = NULL;
+    int r = stored_setting_read(txn, "rds-backup-secret", &of_backups);
 
-    *out = setting && text_equals(setting->value, name);
+    *out = text_equals(of_backups, name);
     for (size_t i = 0; i < sizeof users / sizeof *users && r == 0 && !*out; i++) {
         scope(scan_fini) struct scan scan = scan_all(txn, users[i].table);
         const ProtobufCMessage *record;

@@ -374,17 +374,15 @@ int inspect_unchecked_roles(const struct render *render, Operator__Inspection *i
     static const struct upgrade_change change = {
         LEVEL_TASK_RIGHTS, .text = "its tasks start only if their role is exempt from checks",
         .fix = "If that use is intended, run"};
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    int r = stored_settings_get(render->txn, &stored);
-    const Operator__StoredSetting *setting =
-        r == 0 ? stored_settings_find(stored, UNCHECKED_ROLES_SETTING) : NULL;
+    scope(text_free) char *names = NULL;
+    int r = stored_setting_read(render->txn, UNCHECKED_ROLES_SETTING, &names);
 
-    if (!setting || settings_are_before(render->settings, change.level))
+    if (!names || settings_are_before(render->settings, change.level))
         return err_up(r);
     inspection_add(inspection, &kind, "setting " UNCHECKED_ROLES_SETTING,
                    "the trust policies of these roles, and their rights to workers' own secrets, "
                    "are not checked: %.300s",
-                   setting->value);
+                   names);
     return err_up(
         find_task_roles_without_rights(&(struct upgrade_search){render, &change, inspection}));
 }

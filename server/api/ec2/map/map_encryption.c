@@ -12,16 +12,14 @@
 
 int map_encryption_setting(struct txn *txn, Network__TaskEncryption *out)
 {
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *setting;
-    int r = stored_settings_get(txn, &stored);
+    scope(text_free) char *value = NULL;
+    int r = stored_setting_read(txn, TASK_ENCRYPTION_SETTING, &value);
 
     if (r < 0)
         return err_up(r);
-    setting = stored_settings_find(stored, TASK_ENCRYPTION_SETTING);
-    if (setting && text_equals(setting->value, "off"))
+    if (text_equals(value, "off"))
         *out = NETWORK__TASK_ENCRYPTION__ENCRYPTION_OFF;
-    else if (setting && text_equals(setting->value, "when-ready"))
+    else if (text_equals(value, "when-ready"))
         *out = NETWORK__TASK_ENCRYPTION__ENCRYPTION_WHEN_READY;
     else
         *out = NETWORK__TASK_ENCRYPTION__ENCRYPTION_ON;

@@ -51,19 +51,17 @@ static int next_revision(struct apply *a, const char *family, uint32_t *out)
 
 static int check_like_aws(struct apply *a, const Ecs__RegisterTaskDefinitionRequest *spec)
 {
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *registry;
+    scope(text_free) char *registry = NULL;
     const State__Settings *settings;
     const char *refusal;
     int r = apply_settings(a, &settings);
 
     if (r < 0 || !cluster_policies_of(settings).refuses_like_aws)
         return err_up(r);
-    r = stored_settings_get(a->txn, &stored);
+    r = stored_setting_read(a->txn, "registry-name", &registry);
     if (r < 0)
         return err_up(r);
-    registry = stored_settings_find(stored, "registry-name");
-    refusal = definition_aws_refusal(spec, registry ? registry->value : NULL);
+    refusal = definition_aws_refusal(spec, registry);
     return refusal ? refuse_client(a, refusal) : 0;
 }
 

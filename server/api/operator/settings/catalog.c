@@ -75,7 +75,8 @@ const struct setting setting_catalog[] = {
 };
 
 const size_t setting_count = sizeof setting_catalog / sizeof *setting_catalog;
-_Static_assert(sizeof setting_catalog / sizeof *setting_catalog <= LIMIT_SETTINGS, "too many");
+_Static_assert(sizeof setting_catalog / sizeof *setting_catalog <= LIMIT_SETTINGS,
+               "Raise LIMIT_SETTINGS. Apply enforces it, so that needs a new level.");
 
 const struct setting *setting_named(const char *name)
 {

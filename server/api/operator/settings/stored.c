@@ -27,6 +27,26 @@ Operator__StoredSetting *stored_settings_find(const Operator__StoredSettings *st
     return NULL;
 }
 
+const char *stored_settings_value(const Operator__StoredSettings *stored, const char *name)
+{
+    const Operator__StoredSetting *setting = stored_settings_find(stored, name);
+
+    return setting && *setting->value ? setting->value : NULL;
+}
+
+int stored_setting_read(struct txn *txn, const char *name, char **out)
+{
+    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    int r = stored_settings_get(txn, &stored);
+    const char *value;
+
+    if (r < 0)
+        return err_up(r);
+    value = stored_settings_value(stored, name);
+    *out = value ? mem_string(value) : NULL;
+    return 0;
+}
+
 const char *setting_value_in(Operator__Setting *const *list, size_t count, const char *name)
 {
     for (size_t i = 0; i < count; i++)

@@ -22,6 +22,11 @@ int stored_settings_get(struct txn *txn, Operator__StoredSettings **out);
 void stored_settings_free(Operator__StoredSettings *stored);
 SCOPED(Operator__StoredSettings *, stored_settings_free);
 
+/* Read one setting's value, which is NULL if it is not stored or empty. The caller frees *out. */
+int stored_setting_read(struct txn *txn, const char *name, char **out);
+/* The same from a record, from which the result is borrowed. */
+const char *stored_settings_value(const Operator__StoredSettings *stored, const char *name);
+
 /* These return NULL if there is none. */
 Operator__StoredSetting *stored_settings_find(const Operator__StoredSettings *stored,
                                               const char *name);

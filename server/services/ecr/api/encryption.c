@@ -7,14 +7,12 @@
 int registry_encryption_get(struct txn *txn, enum registry_encryption *out)
 {
     scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *setting;
     const char *value;
     int r = stored_settings_get(txn, &stored);
 
     if (r < 0)
         return err_up(r);
-    setting = stored_settings_find(stored, REGISTRY_ENCRYPTION_SETTING);
-    value = setting ? setting->value : NULL;
+    value = stored_settings_value(stored, REGISTRY_ENCRYPTION_SETTING);
     if (text_equals(value, "disks") || !stored_settings_mention(stored, "registry"))
         *out = REGISTRY_ENCRYPTED;
     else

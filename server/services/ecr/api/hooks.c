@@ -38,16 +38,13 @@ static int may_be_own(struct access *access, const char *image, const char *repo
 {
     const char *host = access_text(access, "%.*s", (int)strcspn(image, "/"), image);
     scope(text_free) char *aws_host = registry_host(access->settings, NULL);
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *name;
-    int r = stored_settings_get(access->txn, &stored);
+    scope(text_free) char *name = NULL;
+    int r = stored_setting_read(access->txn, "registry-name", &name);
 
     if (r < 0)
         return err_up(r);
-    name = stored_settings_find(stored, "registry-name");
     r = table_has(access->txn, &repository_table, key_text(repository));
-    *out = r == 0 || strchr(host, ':') || text_equals(host, aws_host) ||
-           (name && text_equals(host, name->value));
+    *out = r == 0 || strchr(host, ':') || text_equals(host, aws_host) || text_equals(name, host);
     return r < 0 ? err_up(r) : 0;
 }
 

@@ -109,13 +109,6 @@ static int guard_secrets_of(struct access *access, const Ecs__ContainerDefinitio
 
 /* ---- the shared file system */
 
-static bool is_set_to(const Operator__StoredSettings *stored, const char *name, const char *value)
-{
-    const Operator__StoredSetting *setting = stored_settings_find(stored, name);
-
-    return setting && text_equals(setting->value, value);
-}
-
 /* The top of the file system for new instances would show their directories too. */
 static int guard_file_system(struct access *access, const char *id)
 {
@@ -124,8 +117,8 @@ static int guard_file_system(struct access *access, const char *id)
 
     if (r < 0)
         return err_up(r);
-    if (is_set_to(stored, "rds-file-system", id) ||
-        is_set_to(stored, "rds-fallback-file-system", id) ||
+    if (text_equals(stored_settings_value(stored, "rds-file-system"), id) ||
+        text_equals(stored_settings_value(stored, "rds-fallback-file-system"), id) ||
         text_equals(id, LAB_ENCRYPTED_DATABASES))
         return err_up(access_all_db_instances(access));
     return err_up(need_owners(access, MODIFY, is_on_file_system, id));

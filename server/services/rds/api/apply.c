@@ -58,16 +58,11 @@ int db_save(struct apply *a, const struct db_kind *kind, const void *record)
 
 int db_setting(struct apply *a, const char *name, char **out)
 {
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *setting;
-    int r = stored_settings_get(a->txn, &stored);
+    int r = stored_setting_read(a->txn, name, out);
 
-    if (r < 0)
-        return err_up(r);
-    setting = stored_settings_find(stored, name);
-    *out = mem_string(setting && *setting->value ? setting->value
-                                                 : setting_named(name)->default_value);
-    return 0;
+    if (r == 0 && !*out)
+        *out = mem_string(setting_named(name)->default_value);
+    return err_up(r);
 }
 
 void db_set_texts(char ***list, size_t *count, char *const *texts, size_t text_count)

@@ -11,10 +11,9 @@
 int db_repository_find(struct txn *txn, char **out)
 {
     scope(settings_record_free) State__Settings *settings = NULL;
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
+    scope(text_free) char *named = NULL;
     scope(off_site_fini) struct off_site site = {0};
-    const Operator__StoredSetting *named;
-    int r = stored_settings_get(txn, &stored);
+    int r = stored_setting_read(txn, "rds-backups", &named);
 
     if (r == 0)
         r = table_settings(txn, &settings);
@@ -22,9 +21,8 @@ int db_repository_find(struct txn *txn, char **out)
         r = off_site_read(txn, &site);
     if (r < 0)
         return err_up(r);
-    named = stored_settings_find(stored, "rds-backups");
-    if (named && *named->value)
-        *out = mem_string(named->value);
+    if (named)
+        *out = steal(named);
     else if (site.place)
         *out = off_site_repository(&site, "databases");
     else if (settings && !settings_are_before(settings, LEVEL_DEFAULT_BACKUPS))

@@ -129,8 +129,7 @@ static int build_plan(struct controller *controller, struct db_plan *plan)
 {
     scope(txn_abort) struct txn *txn = NULL;
     scope(settings_record_free) State__Settings *settings = NULL;
-    scope(stored_settings_free) Operator__StoredSettings *stored = NULL;
-    const Operator__StoredSetting *secret;
+    scope(text_free) char *secret = NULL;
     scope(text_free) char *repository = NULL;
     size_t count = 0;
     int r = count_records(controller->host.env, &count);
@@ -141,15 +140,13 @@ static int build_plan(struct controller *controller, struct db_plan *plan)
     if (r == 0)
         r = table_settings(txn, &settings);
     if (r == 0)
-        r = stored_settings_get(txn, &stored);
+        r = stored_setting_read(txn, "rds-backup-secret", &secret);
     if (r == 0)
         r = db_repository_find(txn, &repository);
     if (r != 0)
         return r < 0 ? err_up(r) : 0;
-    secret = stored_settings_find(stored, "rds-backup-secret");
     *plan = (struct db_plan){txn, settings, controller->wall_ms,
-                             .backup_secret = secret ? secret->value : DB_BACKUP_SECRET,
-                             .repository = repository};
+                             .backup_secret = secret ?: DB_BACKUP_SECRET, .repository = repository};
     r = db_plan_instances(plan);
     return err_up(r < 0 ? r : db_plan_snapshots(plan));
 }
