@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/btrfs.h>
+#include <linux/btrfs_tree.h>
 #include <linux/fs.h>
 #include <stdio.h>
 #include <sys/file.h>
@@ -30,6 +31,7 @@ enum {
     SLACK_DIVISOR = 16, /* The store offers a sixteenth less than it may, and at most an eighth. */
     TOLERANCE_BYTES = 8 * MIB,
     STEP_MAX_BYTES = 1024 * MIB,
+    SPACES_MAX = 16, /* Kinds of chunks that btrfs reports. */
 };
 
 uint64_t store_space_available(const char *dir)
@@ -82,12 +84,39 @@ static void prefer_small_chunks(int root)
     (void)file_write_setting(buffer_text(&path), "256M");
 }
 
+/* Return how much files have allocated without writing it. They can write it at any time, and only
+ * then does it take space on the disk. */
+static off_t unwritten_bytes(int root, int image)
+{
+    union {
+        struct btrfs_ioctl_space_args args;
+        char bytes[sizeof(struct btrfs_ioctl_space_args) +
+                   SPACES_MAX * sizeof(struct btrfs_ioctl_space_info)];
+    } request = {.args.space_slots = SPACES_MAX};
+    struct stat file, ballast = {0};
+    off_t promised = 0;
+
+    if (ioctl(root, BTRFS_IOC_SPACE_INFO, &request) < 0 || fstat(image, &file) < 0)
+        return 0;
+    (void)fstatat(root, BALLAST, &ballast, 0);
+    for (size_t i = 0; i < request.args.total_spaces; i++) {
+        const struct btrfs_ioctl_space_info *space = &request.args.spaces[i];
+
+        if (space->flags & BTRFS_BLOCK_GROUP_DATA)
+            promised += (off_t)space->used_bytes;
+        else if (space->flags & BTRFS_BLOCK_GROUP_TYPE_MASK) /* See reserve_metadata(). */
+            promised += (off_t)space->total_bytes;
+    }
+    return MAX(promised - (ballast.st_blocks + file.st_blocks) * S_BLKSIZE, 0);
+}
+
 /* ---- the ballast */
 
 /* Return by how much the ballast should grow, or shrink if that is negative. */
-static off_t excess_bytes(const char *dir, int root)
+static off_t excess_bytes(const char *dir, int root, int image)
 {
-    const off_t allowed = (off_t)store_space_available(dir), slack = allowed / SLACK_DIVISOR;
+    const off_t left = (off_t)store_space_available(dir) - unwritten_bytes(root, image);
+    const off_t allowed = MAX(left, 0), slack = allowed / SLACK_DIVISOR;
     struct statvfs store;
     off_t excess;
 
@@ -127,14 +156,14 @@ static int resize_ballast(int root, off_t change)
 }
 
 /* Freed blocks return to the disk first: under the ballast they would stay taken. */
-static int follow_disk(const char *dir, const char *path, int root)
+static int follow_disk(const char *dir, const char *path, int root, int image)
 {
-    off_t excess = excess_bytes(dir, root);
+    off_t excess = excess_bytes(dir, root, image);
     int r = excess > 0 ? subvolume_commit(path) : 0;
 
     if (r == 0 && excess > 0) {
         r = store_chunks_each(root, trim_data, &root);
-        excess = excess_bytes(dir, root);
+        excess = excess_bytes(dir, root, image);
     }
     if (r < 0 || excess == 0)
         return err_up(r);
@@ -154,5 +183,5 @@ int store_space_adjust(const char *dir)
         return err_new(-errno);
     prefer_small_chunks(root);
     r = store_chunks_each(root, reserve_metadata, &image);
-    return err_up(r < 0 ? r : follow_disk(dir, path, root));
+    return err_up(r < 0 ? r : follow_disk(dir, path, root, image));
 }
