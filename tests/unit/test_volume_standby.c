@@ -640,4 +640,80 @@ TEST(a_deleted_volume_is_listed_and_comes_back)
     ck_assert_contains(read_json("DescribeVolume", "{'name':'gone'}"), "'state':'present'");
 }
 
+/* ---- the members of requests */
+
+/* The generated requests of test_requests.c find no states, and check no results. */
+static const struct {
+    const char *operation, *members;
+    const char *refusal; /* NULL: a job starts. */
+} job_requests[] = {
+    {"RestoreVolume", "'time':253402300799", NULL},
+    {"RestoreVolume", "'time':9000,'alone':false,'automatic':false,'worker':'','cluster':''", NULL},
+    {"RestoreVolume", "'time':9000,'worker':'w1','replace':false", NULL},
+    {"RestoreVolume", "'time':9000,'worker':'w2'", "that state is on worker"},
+    {"RestoreVolume", "'time':0", "time must be after 1970"},
+    {"RestoreVolume", "'time':0.001", "a state that old"},
+    {"RestoreVolume", "'time':null,'alone':true", "alone requires a time"},
+    {"RestoreVolume", "'time':9000,'plan':{}", "specify one"},
+    {"RestoreVolume", "'time':9000,'snapshot':''", "specify one"},
+    {"RestoreVolume", "'automatic':true", "nothing has asked for a failover"},
+    {"RestoreVolume", "'automatic':true,'time':9000", "automatic"},
+    {"RestoreVolume", "'automatic':true,'snapshot':'abcd'", "automatic"},
+    {"RestoreVolume", "'automatic':true,'plan':{}", "automatic"},
+    {"MoveVolume", "'toStandby':true", NULL},
+    {"MoveVolume", "'toStandby':true,'toPool':false,'worker':''", NULL},
+    {"MoveVolume", "'toStandby':true,'worker':'w2'", NULL},
+    {"MoveVolume", "'toStandby':true,'worker':'w3'", "no current standby copy"},
+    {"MoveVolume", "'toStandby':true,'toPool':true", "toStandby"},
+    {"MoveVolume", "'toStandby':true,'toPool':true,'create':true", "toStandby"},
+};
+
+TEST(a_member_of_a_job_request_acts_or_is_refused, .rows = ROWS(job_requests))
+{
+    has_store(W1, "data", GIB, "data");
+    call(job_requests[_i].operation, "{'name':'data',%s}", job_requests[_i].members);
+    if (job_requests[_i].refusal) {
+        ck_assert_refused_with(job_requests[_i].refusal);
+        ck_assert_ptr_null(data()->job);
+    } else {
+        ck_assert_done();
+        ck_assert(data()->job->from_state);
+    }
+}
+
+static const struct {
+    const char *request, *has, *lacks;
+} state_listings[] = {
+    {"{}", "'name':'data2'", "truncated"},
+    {"{'name':null,'cluster':null}", "'name':'data2'", "truncated"},
+    {"{'name':'data','cluster':'default'}", "'times':[3600", "data2"},
+    {"{'name':'dat'}", "{", "data"},
+    {"{'name':''}", "Volume name is invalid", "times"},
+    {"{'name':'../data'}", "Volume name is invalid", "times"},
+    {"{'cluster':'other'}", "luster", "times"},
+};
+
+TEST(states_are_listed_by_exact_name_and_cluster, .rows = ROWS(state_listings))
+{
+    const char *listed;
+
+    has_store(W1, "data", GIB, "data data2");
+    listed = read_json("ListVolumeStates", state_listings[_i].request);
+    ck_assert_contains(listed, state_listings[_i].has);
+    ck_assert_lacks(listed, state_listings[_i].lacks);
+}
+
+TEST(a_listing_of_states_is_truncated_only_beyond_its_limit, .rows = 2)
+{
+    scope(buffer_fini) struct buffer names = {0};
+
+    for (unsigned i = 0; i < 1000; i++)
+        buffer_append_format(&names, "v%04u ", i);
+    has_store(W2, "", GIB, buffer_text(&names));
+    has_store(W3, "", GIB, buffer_text(&names));
+    has_store(W1, "data", GIB, _i ? "data" : "");
+    ck_assert_int_eq(strstr(read_json("ListVolumeStates", "{}"), "'truncated':true") != NULL, _i);
+    ck_assert_lacks(read_json("ListVolumeStates", "{'name':'v0999'}"), "truncated");
+}
+
 SUITE(.set_up = standby_world_open, .tear_down = world_close);

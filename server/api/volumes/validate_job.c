@@ -46,6 +46,8 @@ static void check_destination(struct check *check, const void *message)
 
     if (request->to_pool && request->worker && *request->worker)
         check_parameter(check, "A volume moves either to a worker or to the pool: specify one.");
+    if (request->to_pool && request->to_standby)
+        check_parameter(check, "toPool and toStandby exclude each other: specify one.");
     if (request->create && !request->to_pool)
         check_parameter(check, "create requires toPool.");
 }
@@ -59,6 +61,9 @@ static void check_origin(struct check *check, const void *message)
                         "A volume is restored either to a time or from a backup: specify one.");
     if (request->has_time && request->time <= 0)
         check_parameter(check, "time must be after 1970.");
+    if (request->automatic && (request->has_time || request->snapshot || request->plan))
+        check_parameter(check,
+                        "automatic continues from the standby copy: omit time, snapshot and plan.");
     if (request->alone && !request->has_time)
         check_parameter(check, "alone requires a time.");
 }
