@@ -125,7 +125,7 @@ def test_without_a_backup_the_worker_and_then_the_volume_are_removed(site, lost)
 def test_with_a_backup_the_volume_is_restored(site, lost):
     site.terminal.watch("doctor")
     with site.with_spare():
-        site.terminal.follow("Start it again. If it is gone for good, run `cais volumes restore")
+        site.terminal.follow("Start it again. If it is gone for good, run `cais volumes restore", more="--gone")
         assert site.starts_on(SPARE, "saved", 2)[0] == site.starts_on(lost["saved"], "saved")[0]
 
 

@@ -222,7 +222,7 @@ def test_a_failover_during_a_round_installs_the_same_state_of_both_volumes(pair)
     pair.kill_worker("w11")
     harness.kill_tasks(path.name for path in pair.source.glob("tasks/*"))
     wait_until("the source is lost", lambda: not next(each for each in pair.listed_workers() if each["name"] == "w11")["connected"])
-    started = pair.volumes("restore", "first", "--no-wait")
+    started = pair.volumes("restore", "first", "--gone", "--no-wait")
     assert started.returncode == 0, started.stderr
     wait_until("both are installed", lambda: len(list(pair.target.glob("volumes/[fs]*"))) == 2)
     assert [(pair.target / "volumes" / volume / "mark").read_bytes() for volume in ("first", "second")] == [b"0\n", b"0\n"]

@@ -86,10 +86,11 @@ def test_a_service_waits_for_its_dead_machine_until_the_command_that_it_shows(la
     worker = writer.cut_power()
     terminal = advice.Terminal(lab.directory)
     terminal.watch("services show asked")
-    terminal.show(terminal.follow("restore %s`. `cais volumes show %s`"))
+    terminal.show(terminal.follow("restore %s%s`. `cais volumes show %s`"))
     assert writer.starts() == []
     acknowledged = writer.lines()
-    assert terminal.follow("%s with `cais volumes restore %s`.").count("is restored to its state") == 2
+    assert "may only be cut off" in lab.run_cais("volumes", "restore", "asked-data", "--dir", lab.directory).stderr
+    assert terminal.follow("%s with `cais volumes restore %s%s`.").count("is restored to its state") == 2
     writer.wait_moved(worker)
     assert writer.starts()[0][0] <= sum(line.time > copied for line in acknowledged)
     wait_all_back(lab)
@@ -120,7 +121,7 @@ def test_the_services_own_advice_and_a_replacement_of_the_machine_continue_from_
     worker = writer.cut_power()
     terminal = advice.Terminal(lab.directory)
     terminal.watch("services show replaced")
-    terminal.follow("writes, run `cais volumes restore %s`.")
+    terminal.follow("%srun `cais volumes restore %s%s`.")
     writer.wait_moved(worker)
     writer.wait_copied()
     wait_until("the new standby copy has the earlier states", lambda: first in states_on(writer, writer.standby()))
@@ -253,7 +254,7 @@ def test_databases_open_without_a_gap_after_seeded_faults_and_lose_commits_only_
         homeless = [each for each in writers if each.worker() == writer.worker()]
         worker = writer.cut_power()
         for each in homeless:
-            each.cais("volumes", "restore", each.volumes[0])
+            each.cais("volumes", "restore", each.volumes[0], "--gone")
             each.wait_moved(worker)
         return homeless
 

@@ -253,6 +253,16 @@ static ProtobufCMessage *move_volume(const struct sim_client_order *order)
     return &request->base;
 }
 
+static ProtobufCMessage *restore_volume(const struct sim_client_order *order)
+{
+    Operator__RestoreVolumeRequest *request = mem_new(Operator__RestoreVolumeRequest);
+
+    operator__restore_volume_request__init(request);
+    request->name = mem_string(order->name);
+    request->has_gone = request->gone = order->is_gone;
+    return &request->base;
+}
+
 /* ---- what a read sees */
 
 static uint64_t desired_plus_one(const struct sim_request *ask,
@@ -309,6 +319,7 @@ static const struct {
     [CLIENT_DRAIN] = {"DrainWorker", drain_worker, NULL, OP_GROW},
     [CLIENT_ACTIVATE] = {"ActivateWorker", activate_worker, NULL, OP_GROW},
     [CLIENT_MOVE] = {"MoveVolume", move_volume, NULL, OP_GROW},
+    [CLIENT_RESTORE] = {"RestoreVolume", restore_volume, NULL, OP_GROW},
     /* client_other.c builds the request. */
     [CLIENT_OTHER] = {"another service's", NULL, NULL, OP_GROW},
 };
@@ -321,7 +332,7 @@ static bool is_about_family(const struct sim_client_order *order)
 static bool is_about_worker(const struct sim_client_order *order)
 {
     return order->operation == CLIENT_DRAIN || order->operation == CLIENT_ACTIVATE ||
-           order->operation == CLIENT_MOVE;
+           order->operation == CLIENT_MOVE || order->operation == CLIENT_RESTORE;
 }
 
 struct sim_request *client_request_new(const struct sim_client_order *order)

@@ -159,7 +159,7 @@ static bool read_order(struct script *script, const struct statement *statement)
         {"delete", CLIENT_DELETE, 2},     {"run-task", CLIENT_RUN, 2},
         {"stop-task", CLIENT_STOP, 2},    {"read", CLIENT_READ, 2},
         {"drain", CLIENT_DRAIN, 2},       {"activate", CLIENT_ACTIVATE, 2},
-        {"move", CLIENT_MOVE, 3},
+        {"move", CLIENT_MOVE, 3},         {"restore", CLIENT_RESTORE, 2},
     };
     const char *name = statement->words[1];
     char family[24];
@@ -213,6 +213,7 @@ static void read_details(struct script *script, const struct statement *statemen
     order->stale = has(statement, "stale");
     order->no_rebalancing = has(statement, "unmoved");
     order->has_members = has(statement, "members");
+    order->is_gone = has(statement, "gone");
     order->is_held = has(statement, "held");
     if (order->operation == CLIENT_MOVE && statement->count > 2)
         NAME(worker, statement->words[2]);

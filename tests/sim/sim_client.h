@@ -62,6 +62,7 @@ enum sim_client_operation {
     CLIENT_DRAIN,    /* Set worker `name` to DRAINING. */
     CLIENT_ACTIVATE, /* Set worker `name` to ACTIVE. */
     CLIENT_MOVE,     /* Move the volume `name` to `worker`. */
+    CLIENT_RESTORE,  /* RestoreVolume `name`. */
     CLIENT_OTHER,    /* A call to another AWS service (client_other.h, queue_user.h). */
     CLIENT_OPERATIONS
 };
@@ -80,6 +81,7 @@ struct sim_client_order {
     uint32_t lease_s;    /* If not 0, the service is exclusive, with this lease. */
     bool has_members;    /* The service has the tag cais:members. */
     uint32_t failover_s; /* If not 0, the value of the tag cais:failover-after. */
+    bool is_gone;        /* For CLIENT_RESTORE: the lost worker is confirmed to be off. */
     bool is_held;        /* The service has the tag cais:volumes=hold. */
 
     /* The fields below are set when the request is sent. */

@@ -117,7 +117,7 @@ TEST(a_missing_copy_is_restored_in_place)
 TEST(the_volume_of_a_lost_worker_is_restored_on_another)
 {
     lose_worker(W1);
-    call("RestoreVolume", "{'name':'data'," PLAN "}");
+    call("RestoreVolume", "{'name':'data','gone':true," PLAN "}");
     ck_assert_done();
     ck_assert(volume_is_locked(data()));
     stop_task(id_of(1), "locked");
@@ -129,7 +129,7 @@ TEST(the_volume_of_a_lost_worker_is_restored_on_another)
 TEST(a_restore_fails_if_the_lost_worker_returns)
 {
     lose_worker(W1);
-    call("RestoreVolume", "{'name':'data'," PLAN "}");
+    call("RestoreVolume", "{'name':'data','gone':true," PLAN "}");
     rejoin(W1);
     complete_step();
     ck_assert_contains(data()->last_job->problem, "\"w1\" is connected and has a copy");

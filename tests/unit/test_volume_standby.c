@@ -350,11 +350,12 @@ TEST(a_lost_worker_is_waited_for_until_the_operator_restores)
     lose_worker(W1);
     w.now_ms += 30 * 1000;
     ck_assert_uint_eq(lead(), 0);
-    ck_assert_contains(described(), "on w2 with `cais volumes restore data`. It has what was "
-                                    "written until 30s ago");
+    ck_assert_contains(described(),
+                       "on w2 with `cais volumes restore data --gone`. It has what was "
+                       "written until 30s ago");
     call("RestoreVolume", "{'name':'data','automatic':true}");
     ck_assert_refused_with("nothing has asked for a failover");
-    call("RestoreVolume", "{'name':'data'}");
+    call("RestoreVolume", "{'name':'data','gone':true}");
     ck_assert_done();
     ck_assert_uint_eq(orders_of(W2)->n_standbys, 0);
     stop_task(id_of(1), "locked");
@@ -370,9 +371,57 @@ TEST(only_a_backup_that_is_clearly_newer_is_preferred, .rows = 2)
     call("BackupVolume", "{'name':'data'," PLAN "}");
     run_to_end();
     lose_worker(W1);
-    call("RestoreVolume", "{'name':'data'}");
+    call("RestoreVolume", "{'name':'data','gone':true}");
     ck_assert_done();
     ck_assert_int_eq(data()->job->from_state, _i == 0);
+}
+
+static const char *const restores[] = {"", "," PLAN, ",'time':9000"};
+
+TEST(no_kind_of_restore_runs_beside_a_writer_that_may_be_cut_off, .rows = 6)
+{
+    has_store(W2, "", GIB, "data");
+    if (_i >= 3) /* The task is then given up, and is no user any more. */
+        stop_task(id_of(1), "replaced");
+    lose_worker(W1);
+    call("RestoreVolume", "{'name':'data'%s}", restores[_i % 3]);
+    ck_assert_refused_with("worker \"w1\" may only be cut off");
+    call("RestoreVolume", "{'name':'data','gone':true%s}", restores[_i % 3]);
+    ck_assert_done();
+}
+
+TEST(a_restore_fails_if_the_writer_is_cut_off_while_it_stops)
+{
+    has_store(W2, "", GIB, "data");
+    call("RestoreVolume", "{'name':'data','time':9000}");
+    ck_assert_done();
+    stop_task(id_of(1), "locked");
+    lose_worker(W1);
+    ck_assert_contains(data()->last_job->problem, "may only be cut off");
+}
+
+TEST(a_writer_of_an_earlier_loss_needs_no_confirmation)
+{
+    stop_task(id_of(1), "replaced");
+    lose_worker(W1);
+    rejoin(W1);
+    w.now_ms += MINUTE_MS;
+    lose_worker(W1);
+    call("RestoreVolume", "{'name':'data'}");
+    ck_assert_done();
+}
+
+TEST(a_restore_reports_that_it_waits_for_a_lease)
+{
+    add_tagged_service("leased", SHARED("a"), MOUNT("a"), "{'key':'cais:exclusive','value':'on'}",
+                       2, W1);
+    has_store(W1, "a data", GIB, "");
+    lead();
+    run_rounds(W1, "");
+    lose_worker(W1);
+    call("RestoreVolume", "{'name':'a'}");
+    ck_assert_done();
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'a'}"), "'leaseSeconds':10");
 }
 
 TEST(a_task_from_before_the_tag_is_not_taken_for_fenced)
@@ -391,7 +440,7 @@ TEST(a_task_from_before_the_tag_is_not_taken_for_fenced)
 static void fail_over_and_return(void)
 {
     lose_worker(W1);
-    call("RestoreVolume", "{'name':'data'}");
+    call("RestoreVolume", "{'name':'data','gone':true}");
     stop_task(id_of(1), "locked");
     lose_worker(W1); /* The leader repeats that for a task that is to stop. */
     complete_step_of("data");

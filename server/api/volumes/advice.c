@@ -37,19 +37,22 @@ static char *recovery_of(const struct advice *advice, const Operator__VolumeCopy
 {
     const Operator__Volume *volume = advice->volume;
     const Operator__VolumeCopy *standby = volume->standby_copy;
+    const bool is_lost = text_equals(copy->worker_state, "lost");
 
     if (volume->usable_count <= is_usable && standby &&
         !(volume->backup_plan &&
           standby_is_outdated((uint64_t)standby->current_at, (uint64_t)volume->backed_up_at))) {
         scope(text_free) char *age = volume_age_text(standby->current_at, advice->now_ms);
 
-        return mem_format("continue from the standby copy on %s with `cais volumes restore %s`. "
-                          "It has what was written until %s ago, and anything newer is left behind",
-                          place_of(standby), advice->name, age);
+        return mem_format(
+            "%scontinue from the standby copy on %s with `cais volumes restore %s%s`. "
+            "It has what was written until %s ago, and anything newer is left behind",
+            is_lost ? "switch it off, and " : "", place_of(standby), advice->name,
+            is_lost ? " --gone" : "", age);
     }
     if (volume->usable_count <= is_usable && volume->backed_up_at && volume->backup_plan)
         return mem_format("restore the newest backup with `cais volumes restore %s`", advice->name);
-    if (text_equals(copy->worker_state, "lost") && copy->user_count > 0)
+    if (is_lost && copy->user_count > 0)
         return mem_format("run `cais workers remove %s`, and give up its data with %s",
                           copy->worker_id, removal);
     return mem_format("give up its data with %s", removal);

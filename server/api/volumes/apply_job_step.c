@@ -129,19 +129,39 @@ int job_leave_stop(struct apply *a, Volume__Volume *volume)
     return err_up(advance(a, volume, &sites));
 }
 
+/* A writer without a lease that becomes STOPPED on a lost worker may run until that returns. */
+static int note_if_stray(struct apply *a, const Volume__Volume *volume, uint64_t worker_seq,
+                         const struct volume_user *use)
+{
+    scope(worker_record_free) State__Worker *worker = NULL;
+    scope(copy_record_free) Volume__Copy *copy = NULL;
+    int r;
+
+    if (!use->is_written || use->lease_ms != 0 || apply_is_before(a, LEVEL_ONE_WRITER))
+        return 0;
+    r = table_worker(a->txn, worker_seq, &worker);
+    if (r == 0 && worker->silent_ms != 0)
+        r = table_get(a->txn, &volume_copy_table, key_numbers(volume->seq, worker_seq), &copy);
+    if (!copy)
+        return r < 0 ? err_up(r) : 0;
+    copy->stray_ms = worker->silent_ms;
+    return err_up(volume_copy_put(a, copy));
+}
+
 /* No inventory reports the pool, so only a task's start shows that the copy there exists. */
-static int follow_use(struct apply *a, uint64_t cluster_seq, const struct volume_user *use)
+static int follow_use(struct apply *a, const State__Task *task, const struct volume_user *use)
 {
     scope(volume_record_free) Volume__Volume *volume = NULL;
-    int r = table_volume_by_name(a->txn, cluster_seq, use->volume, &volume);
+    int r = table_volume_by_name(a->txn, task->cluster_seq, use->volume, &volume);
 
     if (r == 0 && volume_is_pooled(volume) && !volume->pool_is_filled && use->has_started) {
         volume->pool_is_filled = true;
         r = volume_put(a, volume);
     }
-    if (r == 0 && use->state == STATE__TASK_STATE__TASK_STOPPED)
-        r = job_leave_stop(a, volume);
-    return r < 0 ? err_up(r) : 0;
+    if (r != 0 || use->state != STATE__TASK_STATE__TASK_STOPPED)
+        return r < 0 ? err_up(r) : 0;
+    r = note_if_stray(a, volume, task->worker_seq, use);
+    return err_up(r < 0 ? r : job_leave_stop(a, volume));
 }
 
 static int note_volume(void *context, struct txn *txn, uint64_t volume_seq)
@@ -167,7 +187,7 @@ static int follow_task(struct apply *a, uint64_t task_seq, uint64_t worker_seq)
     if (r == 0)
         r = volume_users_of_task(a->txn, task, status, &uses);
     for (size_t i = 0; i < uses.count && r == 0; i++)
-        r = follow_use(a, task->cluster_seq, &uses.items[i]);
+        r = follow_use(a, task, &uses.items[i]);
     return r < 0 ? err_up(r) : 0;
 }
 

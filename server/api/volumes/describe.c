@@ -309,6 +309,23 @@ static int describe_standby(const struct render *render, const Volume__Volume *v
     return err_up(describe_worker(render->txn, volume->standby->target_seq, out->standby_copy));
 }
 
+static int describe_job(struct txn *txn, const Volume__Volume *volume, Operator__Volume *out)
+{
+    scope(sites_fini) struct sites sites = {0};
+    int r = volume_job_render(txn, volume->job, &out->job);
+
+    if (r == 0 && volume->job->step == VOLUME__STEP__STEP_STOP)
+        r = sites_read(txn, volume, &sites);
+    for (size_t i = 0; i < sites.count; i++) {
+        const struct volume_user *user = NULL;
+
+        while (!sites.items[i].is_connected && (user = site_user(&sites, &sites.items[i], user)))
+            if ((int32_t)(user->lease_ms / 1000) > out->job->lease_seconds)
+                SET(out->job, lease_seconds, (int32_t)(user->lease_ms / 1000));
+    }
+    return err_up(r);
+}
+
 int volume_describe(struct render *render, const Volume__Volume *volume,
                     const struct copy_choice *choice, Operator__Volume **out)
 {
@@ -326,7 +343,7 @@ int volume_describe(struct render *render, const Volume__Volume *volume,
     if (r == 0)
         r = describe_standby(render, volume, described);
     if (r == 0 && volume->job)
-        r = volume_job_render(render->txn, volume->job, &described->job);
+        r = describe_job(render->txn, volume, described);
     if (r == 0 && volume->last_job)
         r = volume_job_render(render->txn, volume->last_job, &described->last_job);
     if (r < 0)

@@ -73,6 +73,18 @@ static char *replacement_obstacle(const struct sites *sites)
     return NULL;
 }
 
+/* A worker that is only cut off keeps its tasks running, and the managers cannot tell it from a
+ * dead one. */
+static char *fence_obstacle(const struct sites *sites)
+{
+    for (size_t i = 0; i < sites->count; i++)
+        if (site_may_still_write(sites, &sites->items[i]))
+            return mem_format("worker \"%s\" may only be cut off, and still run a task that writes "
+                              "to it: switch that machine off, and confirm that with --gone",
+                              site_name(&sites->items[i]));
+    return NULL;
+}
+
 /* Nothing would start a standalone task again. After STEP_STOP no task may be left. */
 static char *user_obstacle(const Volume__Job *job, const struct sites *sites)
 {
@@ -96,6 +108,8 @@ char *job_volume_obstacle(const Volume__Job *job, const struct sites *sites)
         obstacle = job->from_pool ? pool_source_obstacle(job, sites) : source_obstacle(job, sites);
     else if (!job->replaces)
         obstacle = replacement_obstacle(sites);
+    if (!obstacle && job->needs_fence)
+        obstacle = fence_obstacle(sites);
     if (!obstacle && job->to_pool)
         obstacle = pool_limit_obstacle(sites);
     if (obstacle || job->kind == VOLUME__JOB_KIND__JOB_BACKUP)

@@ -2,6 +2,7 @@
 
 #include "proto/limits/volumes.h"
 #include "server/api/render.h"
+#include "server/api/state/tables.h"
 #include "server/api/volumes/backup_plan.h"
 #include "server/api/volumes/find.h"
 #include "server/api/volumes/job.h"
@@ -9,6 +10,7 @@
 #include "server/api/volumes/pool.h"
 #include "server/api/volumes/standby/state_draft.h"
 #include "server/migrations/state/agent_version.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/task/volume_name.h"
 
 void job_draft_refuse(struct job_draft *draft, char *obstacle)
@@ -282,6 +284,7 @@ int job_draft_scheduled(struct txn *txn, const Volume__Volume *volume, struct jo
 int job_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *request,
                       const struct job_fit *fit, struct job_draft *out)
 {
+    scope(settings_record_free) State__Settings *settings = NULL;
     int r = volume_find(txn, request->name, request->cluster, &out->volume, &out->problem);
 
     if (r == TABLE_ABSENT && (request->plan || request->has_time) &&
@@ -289,11 +292,15 @@ int job_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *req
         r = add_new_volume(txn, request->name, request->cluster, out);
     if (r < 0 || out->problem)
         return r < 0 ? err_up(r) : 0;
-    r = state_draft_restore(txn, request, fit, out);
+    r = table_settings(txn, &settings);
+    if (r >= 0)
+        r = state_draft_restore(txn, request, fit, out);
     if (r < 0 || out->job)
         return err_up(r);
     job_draft_add_job(out, VOLUME__JOB_KIND__JOB_RESTORE, VOLUME__STEP__STEP_COPY);
     out->job->replaces = request->replace;
+    out->job->needs_fence =
+        !request->gone && settings && !settings_are_before(settings, LEVEL_ONE_WRITER);
     out->job->sets_plan = !out->volume->backup_plan;
     out->job->snapshot = mem_string(request->snapshot ? request->snapshot : "");
     r = add_plan(txn, out, request->plan);

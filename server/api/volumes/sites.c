@@ -74,6 +74,19 @@ const struct volume_user *site_user(const struct sites *sites, const struct site
                  : volume_users_find(&site->users, sites->volume->name);
 }
 
+bool site_may_still_write(const struct sites *sites, const struct site *site)
+{
+    const struct volume_user *user = NULL;
+
+    if (site->is_connected || site->is_removed || !copy_is_usable(site->copy) ||
+        site->worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE)
+        return false;
+    while ((user = site_user(sites, site, user)))
+        if (user->is_written && user->lease_ms == 0)
+            return true;
+    return site->copy->stray_ms != 0 && site->copy->stray_ms >= site->worker->silent_ms;
+}
+
 const char *site_name(const struct site *site)
 {
     return site->worker ? site->worker->name : "(removed)";

@@ -42,5 +42,9 @@ const struct site *sites_newest(const struct sites *sites);
 const struct volume_user *site_user(const struct sites *sites, const struct site *site,
                                     const struct volume_user *after);
 
+/* Return whether the site's worker is lost, and may still run a task that writes to its copy and
+ * that no lease ends. Only an operator can know, and removing the worker says that it does not. */
+bool site_may_still_write(const struct sites *sites, const struct site *site);
+
 /* Return the worker's name, for messages. */
 const char *site_name(const struct site *site);

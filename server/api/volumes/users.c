@@ -71,6 +71,7 @@ static int add_uses(struct search *search, const State__Task *task, const State_
             .service_seq = task->service_seq,
             .service = mem_string(service ? service->name : ""),
             .since_ms = task->created_ms,
+            .lease_ms = task->lease_ms,
             .state = status->state,
             .has_started = status->started_ms != 0,
             .is_wanted = task_is_wanted(status),

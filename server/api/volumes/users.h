@@ -31,6 +31,7 @@ struct volume_user {
     uint64_t service_seq; /* 0: a standalone task. */
     char *service;        /* "": a standalone task. */
     uint64_t since_ms;    /* When the task was placed. */
+    uint32_t lease_ms;    /* 0: it has no lease. */
     State__TaskState state;
     bool has_started;       /* It has been RUNNING, so the directory has existed. */
     bool is_wanted, serves; /* As in server/model/task/task_phase.h. */

@@ -48,16 +48,18 @@ static char *explain_without_backup(const State__Wait *wait, const struct subjec
 /* The caller frees the result. */
 static char *explain_with_standby(const State__Wait *wait, const struct subjects *subjects)
 {
+    const bool is_lost = wait->reason == STATE__WAIT_REASON__WAIT_WORKER_LOST;
     scope(text_free) char *cause =
-        wait->reason == STATE__WAIT_REASON__WAIT_WORKER_LOST
-            ? mem_format("worker %s, which has the volume %s and is lost. Start it again",
-                         subjects->worker, wait->volume)
-            : mem_format("the volume %s, which is no longer available on worker %s", wait->volume,
-                         subjects->worker);
+        is_lost ? mem_format("worker %s, which has the volume %s and is lost. Start it again",
+                             subjects->worker, wait->volume)
+                : mem_format("the volume %s, which is no longer available on worker %s",
+                             wait->volume, subjects->worker);
 
     return mem_format("waits for %s. To continue from the standby copy, without the newest writes, "
-                      "run `cais volumes restore %s`. `cais volumes show %s` has that copy's age.",
-                      cause, subjects->volume, subjects->volume);
+                      "%srun `cais volumes restore %s%s`. `cais volumes show %s` has that copy's "
+                      "age.",
+                      cause, is_lost ? "switch that machine off and " : "", subjects->volume,
+                      is_lost ? " --gone" : "", subjects->volume);
 }
 
 /* The caller frees the result. */

@@ -277,7 +277,7 @@ static int restore_volume_main(int argc, char **argv)
     struct command command = {0};
     struct plan_flags given = {0};
     const char *snapshot = NULL, *time = NULL;
-    bool replaces = false, is_alone = false;
+    bool replaces = false, is_alone = false, is_gone = false;
     int64_t time_ms = 0;
     const struct flag flags[] = {
         cluster_flag(&command),
@@ -288,6 +288,8 @@ static int restore_volume_main(int argc, char **argv)
         secret_flag(&given),
         {"replace", NULL, "Replace the volume's data even if its worker is connected",
          FLAG_AT(&replaces)},
+        {"gone", NULL, "Confirm that its lost worker is switched off or destroyed",
+         FLAG_AT(&is_gone)},
     };
     json_t *request;
 
@@ -312,6 +314,7 @@ static int restore_volume_main(int argc, char **argv)
     set_flag(request, "alone", is_alone);
     request_set_text(request, "snapshot", snapshot);
     set_flag(request, "replace", replaces);
+    set_flag(request, "gone", is_gone);
     if (given.repository || given.secret)
         json_object_set_new(request, "plan", plan_of(argv[0], &given));
     return run_job(&command, "RestoreVolume", request);

@@ -33,12 +33,19 @@ static json_t *own_job(const struct follower *follower, const json_t *described,
     return job && reply_number(job, "id") == reply_number(follower->job, "id") ? job : NULL;
 }
 
+static bool differs(const json_t *job, const json_t *other)
+{
+    return !reply_has_text(job, "step", reply_text(other, "step")) ||
+           reply_number(job, "leaseSeconds") != reply_number(other, "leaseSeconds");
+}
+
 static bool has_ended(void *context, const json_t *described)
 {
     struct follower *follower = context;
     json_t *job = own_job(follower, described, "job");
 
-    if (job && !json_equal(json_object_get(job, "step"), json_object_get(follower->job, "step"))) {
+    if (job && differs(job, follower->job)) {
+        json_object_del(follower->job, "leaseSeconds");
         json_object_update(follower->job, job);
         print_step(follower);
     }

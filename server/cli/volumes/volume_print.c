@@ -101,6 +101,10 @@ char *job_activity(const json_t *job)
 
     if (reply_has_text(job, "step", "listen"))
         return mem_format("preparing %s to receive it", target);
+    if (json_object_get(job, "leaseSeconds"))
+        return mem_format("waiting until its task on the lost worker has certainly ended, by its "
+                          "lease of %lld s",
+                          reply_number(job, "leaseSeconds"));
     if (reply_has_text(job, "step", "stop"))
         return mem_string("stopping the tasks that use it");
     if (reply_has_text(job, "step", "finish"))

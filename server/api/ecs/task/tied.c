@@ -324,12 +324,9 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
     }
     if (copy->state == VOLUME__COPY_STATE__COPY_CLAIMED) /* It is no longer known to be empty. */
         copy->measured_ms = 0;
-    if (index < uses->mounted.written_count && !apply_is_before(a, LEVEL_STANDBYS)) {
+    if (index < uses->mounted.written_count && !apply_is_before(a, LEVEL_STANDBYS))
         copy->is_cache = !standby_is_wanted(uses->mounted.volumes[index],
                                             uses->service ? uses->service->service : NULL);
-        if (uses->service)
-            copy->is_fenced = task->lease_ms != 0;
-    }
     copy->used_ms = a->now_ms;
     text_set(&copy->service, uses->service ? uses->service->service->name : "");
     return err_up(r < 0 ? r : volume_copy_put(a, copy));

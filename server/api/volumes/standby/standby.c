@@ -177,7 +177,7 @@ static int add_volume_consent(struct txn *txn, uint64_t volume_seq, struct conse
         return r > 0 ? 0 : err_up(r);
     source = sites_find(&sites, volume->standby->source_seq);
     consent->is_refused |= job_blocking_user(&sites) || !source || !source->worker ||
-                           !source->copy->is_fenced || source->worker->silent_ms == 0 ||
+                           site_may_still_write(&sites, source) || source->worker->silent_ms == 0 ||
                            !was_current(volume, source->worker);
     return 0;
 }

@@ -12,6 +12,7 @@ struct terms {
     const struct job_fit *fit;
     uint64_t worker_seq;
     uint64_t time_ms; /* For a return to a time; otherwise 0. */
+    bool needs_fence;
 };
 
 static bool names_other_worker(const char *name, const State__Worker *worker)
@@ -50,6 +51,7 @@ static int draft_one(struct txn *txn, const struct terms *terms, struct job_draf
     draft->job->replaces = terms->time_ms != 0;
     if (terms->kind == VOLUME__JOB_KIND__JOB_RESTORE && !terms->time_ms)
         draft->job->snapshot_ms = draft->volume->standby->current_ms;
+    draft->job->needs_fence = terms->needs_fence;
     return err_up(job_draft_add_target(txn, draft, terms->worker_id, terms->fit));
 }
 
@@ -220,7 +222,7 @@ static int draft_return(struct txn *txn, const Operator__RestoreVolumeRequest *r
                         struct job_draft *draft)
 {
     scope(worker_record_free) State__Worker *holder = NULL;
-    struct terms terms = {.kind = VOLUME__JOB_KIND__JOB_RESTORE};
+    struct terms terms = {.kind = VOLUME__JOB_KIND__JOB_RESTORE, .needs_fence = !request->gone};
     struct found_state found;
     char *obstacle;
     int r = history_find(txn, draft->volume, 0, (uint64_t)request->time, &found);
@@ -261,7 +263,8 @@ int state_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *r
 {
     scope(worker_record_free) State__Worker *holder = NULL;
     struct terms terms = {.kind = VOLUME__JOB_KIND__JOB_RESTORE,
-                          .fit = request->automatic ? fit : NULL};
+                          .fit = request->automatic ? fit : NULL,
+                          .needs_fence = !request->gone};
     bool is_preferred = false;
     int r;
 

@@ -45,15 +45,6 @@ void volume_commands_advance(struct volume_commands *commands, const Volume__Vol
 
 /* ---- jobs in progress */
 
-static int read_lease(struct txn *txn, const struct volume_user *user, uint64_t *out_ms)
-{
-    scope(task_record_free) State__Task *task = NULL;
-    int r = user ? table_task(txn, user->task_seq, &task) : TABLE_ABSENT;
-
-    *out_ms = task ? task->lease_ms : 0;
-    return r < 0 ? err_up(r) : 0;
-}
-
 /* Return NULL while the backup has time left. Its worker detects a restic that makes no progress,
  * but neither one that crawls nor a disk that hangs. */
 static char *find_backup_timeout(const struct survey *survey, const struct sites *sites)
@@ -70,31 +61,25 @@ static char *find_backup_timeout(const struct survey *survey, const struct sites
                       hours);
 }
 
-/* *out stays NULL while the step has time left. COPY locks no running task out, and takes as long
- * as the volume is large. */
-static int find_timeout(const struct survey *survey, const struct sites *sites, char **out)
+/* Return NULL while the step has time left. COPY locks no running task out, and takes as long as
+ * the volume is large. */
+static char *find_timeout(const struct survey *survey, const struct sites *sites)
 {
     const Volume__Job *job = sites->volume->job;
     const struct volume_user *user = job_blocking_user(sites);
-    uint64_t limit_ms;
-    int r;
+    uint64_t limit_ms = JOB_STEP_TIMEOUT_MS + (user ? user->lease_ms : 0);
 
     if (job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
-        *out = find_backup_timeout(survey, sites);
-    if (job->step == VOLUME__STEP__STEP_COPY || job_awaits_outcome(sites))
-        return 0;
-    r = read_lease(survey->txn, user, &limit_ms);
-    limit_ms += JOB_STEP_TIMEOUT_MS;
+        return find_backup_timeout(survey, sites);
     limit_ms += job->step_ms > job->started_ms ? job->step_ms - job->started_ms : 0;
-    if (r < 0 || survey->wall_ms < job->step_ms + limit_ms)
-        return err_up(r);
+    if (job->step == VOLUME__STEP__STEP_COPY || job_awaits_outcome(sites) ||
+        survey->wall_ms < job->step_ms + limit_ms)
+        return NULL;
     if (job->step == VOLUME__STEP__STEP_STOP && user)
-        *out = mem_format("task %s did not stop within %u minutes: see its service's events",
+        return mem_format("task %s did not stop within %u minutes: see its service's events",
                           user->task_id, (unsigned)(limit_ms / 60000));
-    else
-        *out = mem_format("the step \"%s\" did not end within %u minutes: see the workers' logs",
-                          job_step_name(job->step), (unsigned)(limit_ms / 60000));
-    return 0;
+    return mem_format("the step \"%s\" did not end within %u minutes: see the workers' logs",
+                      job_step_name(job->step), (unsigned)(limit_ms / 60000));
 }
 
 static int check_job(struct survey *survey, const Volume__Volume *volume)
@@ -105,11 +90,10 @@ static int check_job(struct survey *survey, const Volume__Volume *volume)
 
     if (r < 0)
         return err_up(r);
-    problem = job_obstacle(&sites);
-    r = problem ? 0 : find_timeout(survey, &sites, &problem);
+    problem = job_obstacle(&sites) ?: find_timeout(survey, &sites);
     if (problem)
         volume_commands_advance(survey->commands, volume, problem);
-    return err_up(r);
+    return 0;
 }
 
 /* ---- scheduled backups */
