@@ -126,8 +126,20 @@ def test_the_services_own_advice_and_a_replacement_of_the_machine_continue_from_
     writer.wait_copied()
     wait_until("the new standby copy has the earlier states", lambda: first in states_on(writer, writer.standby()))
     worker = writer.cut_power()
-    assert "continues from its standby copy" in writer.cais("machines", "replace", worker)
-    writer.wait_moved(worker)
+
+    def refusal(*flags):
+        done = lab.run_cais("machines", "replace", worker, *flags, "--dir", lab.directory)
+        assert done.returncode == 1 and "is removed" not in done.stdout and writer.copies()[worker] == "present", done.stdout
+        return done.stderr
+
+    assert "may only be cut off" in refusal()
+    standby = writer.standby()
+    writer.cais("workers", "drain", standby)
+    assert f'worker "{standby}" is draining' in refusal("--gone")
+    writer.cais("workers", "activate", standby)
+    assert writer.cais("machines", "replace", worker, "--gone").count("is restored to its state") == 2
+    assert writer.copies(0)[standby] == writer.copies(1)[standby] == "present"
+    writer.wait_writing()
 
 
 @pytest.mark.slow

@@ -151,15 +151,20 @@ static bool add_commands(struct replacement *replacement)
 
 /* ---- the command */
 
-/* The managers fail the volumes of a removed worker over to their standby copies. */
-static bool gives_up_volumes(const struct replacement *replacement, const json_t *worker)
+/* A removal cannot be undone, so the volumes leave first. If some would have to be abandoned
+ * unasked, none leaves, and the managers refuse the removal with their names. */
+static bool rescue_volumes(const struct replacement *replacement, const json_t *worker)
 {
-    const char *id = reply_text(worker, "id");
-    json_auto_t *volumes = volumes_fetch(NULL, &replacement->operate, NULL, id);
+    const struct copy_place place = {"workerId", reply_text(worker, "id")};
+    json_auto_t *volumes = volumes_fetch(NULL, &replacement->operate, NULL, place.value);
 
-    return left_behind_have_standbys(replacement->operate.json ? stderr : stdout, volumes,
-                                     (struct copy_place){"workerId", id}) ||
-           replacement->abandons_volumes;
+    if (!replacement->abandons_volumes && !left_behind_can_fail_over(volumes, place))
+        return true;
+    return left_behind_fail_over(replacement->program, &replacement->operate, volumes, place,
+                                 replacement->is_gone || replacement->abandons_volumes) ||
+           !cli_failed(replacement->program,
+                       "worker %s is not removed, because a volume has not left it",
+                       reply_text(worker, "name"));
 }
 
 static bool remove_node(const struct replacement *replacement, const json_t *node)
@@ -169,7 +174,7 @@ static bool remove_node(const struct replacement *replacement, const json_t *nod
         is_manager ? operate_request(replacement->program, &replacement->operate, "RemoveManager",
                                      json_pack("{s:s}", "name", reply_text(node, "name")))
                    : worker_remove(replacement->program, &replacement->operate,
-                                   reply_text(node, "id"), gives_up_volumes(replacement, node));
+                                   reply_text(node, "id"), replacement->abandons_volumes);
 
     if (response && !replacement->operate.json)
         printf("The %s %s is removed.\n", is_manager ? "manager" : "worker",
@@ -234,6 +239,9 @@ static bool replace(struct replacement *replacement, const json_t *managers)
     if (!await_pool(replacement) || !add_commands(replacement))
         return false;
     for (size_t i = 0; i < json_array_size(replacement->workers); i++)
+        if (!rescue_volumes(replacement, json_array_get(replacement->workers, i)))
+            return false;
+    for (size_t i = 0; i < json_array_size(replacement->workers); i++)
         if (!remove_node(replacement, json_array_get(replacement->workers, i)))
             return false;
     if (replacement->manager && !remove_node(replacement, replacement->manager))
@@ -249,7 +257,7 @@ int machines_replace_main(int argc, char **argv)
     const struct flag flags[] = {
         {"manager", "NAME", "The machine's manager, if it is not named like its worker",
          FLAG_AT(&replacement.manager_name), .letter = 'm'},
-        {"gone", NULL, "Also remove a worker that counts as connected but does not respond",
+        {"gone", NULL, "Confirm that the machine is off, even if it counts as connected",
          FLAG_AT(&replacement.is_gone)},
         {"abandon-volumes", NULL, "Proceed even if it has a volume without a standby copy",
          FLAG_AT(&replacement.abandons_volumes)},
@@ -261,7 +269,8 @@ int machines_replace_main(int argc, char **argv)
     replacement.operate = (struct operate){.own = flags, .own_count = sizeof flags / sizeof *flags};
     operate_parse(argc, argv, OPERATE_JSON, "NAME",
                   "Permanently remove the dead worker and the dead manager of this name, and print "
-                  "the commands that set up a new machine in their zone. Nodes that respond stay.",
+                  "the commands that set up a new machine in their zone. Nodes that respond stay. "
+                  "The worker's volumes first continue from their standby copies.",
                   &replacement.operate);
     replacement.workers = json_array();
     replacement.commands = json_array();

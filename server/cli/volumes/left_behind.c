@@ -126,30 +126,62 @@ bool left_behind_move(const char *program, const struct operate *operate, const 
     return true;
 }
 
-bool left_behind_have_standbys(FILE *to, const json_t *volumes, struct copy_place place)
+static bool can_fail_over(const json_t *volume, struct copy_place place)
+{
+    return reply_has_text(copy_in(volume, place), "workerState", "lost") &&
+           reply_number(volume, "usableCount") == 1 &&
+           reply_has_text(json_object_get(volume, "standbyCopy"), "workerState", "connected");
+}
+
+bool left_behind_can_fail_over(const json_t *volumes, struct copy_place place)
 {
     const json_t *volume;
-    size_t i, count = 0;
+    size_t i;
 
     json_array_foreach(volumes, i, volume)
     {
-        if (copy_in(volume, place) &&
-            !reply_has_text(json_object_get(volume, "standbyCopy"), "workerState", "connected"))
+        if (copy_in(volume, place) && !can_fail_over(volume, place))
             return false;
     }
+    return true;
+}
+
+static bool has_no_job(void *context, const json_t *volume)
+{
+    (void)context;
+    return !json_object_get(volume, "job");
+}
+
+/* The volume may have left with its group, or be leaving by an earlier command. */
+static bool fail_over(const struct volume_ref *ref, struct copy_place place, bool is_gone)
+{
+    json_auto_t *now = NULL, *result = NULL;
+    json_t *request;
+
+    if (volume_watch(ref, has_no_job, NULL, &now) != WATCH_DONE)
+        return false;
+    if (!copy_in(now, place))
+        return true;
+    request = volume_request(ref, NULL);
+    json_object_set_new(request, "gone", json_boolean(is_gone));
+    return volume_job_run(ref, "RestoreVolume", request, &result) == JOB_SUCCEEDED;
+}
+
+bool left_behind_fail_over(const char *program, const struct operate *operate,
+                           const json_t *volumes, struct copy_place place, bool is_gone)
+{
+    const json_t *volume;
+    size_t i;
+
     json_array_foreach(volumes, i, volume)
     {
-        const json_t *standby = json_object_get(volume, "standbyCopy");
-        scope(text_free) char *age =
-            age_text(json_number_value(json_object_get(standby, "currentAt")));
+        const struct volume_ref ref = {program, operate, reply_text(volume, "name"),
+                                       reply_text(volume, "cluster")};
 
-        if (!copy_in(volume, place))
-            continue;
-        fprintf(to, "The volume %s continues from its standby copy on %s, as of %s.\n",
-                reply_text(volume, "name"), copy_worker(standby), age);
-        count++;
+        if (can_fail_over(volume, place) && !fail_over(&ref, place, is_gone))
+            return false;
     }
-    return count > 0;
+    return true;
 }
 
 void left_behind_print_waits(const struct operate *operate, const char *zone, json_t *printed)

@@ -1,6 +1,6 @@
 /*
- * The volumes on workers that are drained or evacuated. Only those with a standby copy move by
- * themselves.
+ * The volumes on workers that are drained, evacuated or replaced. Only those with a standby copy
+ * move by themselves.
  *
  * `volumes` is from volumes_fetch(), and may be NULL. It must be read before the change, since
  * that moves the tasks that show which volumes are in use.
@@ -26,9 +26,13 @@ size_t left_behind_print(FILE *to, const json_t *volumes, struct copy_place plac
 bool left_behind_move(const char *program, const struct operate *operate, const json_t *volumes,
                       struct copy_place place, json_t *results);
 
-/* Return whether there are volumes, and each can continue from a standby copy. If so, print those
- * copies' ages. */
-bool left_behind_have_standbys(FILE *to, const json_t *volumes, struct copy_place place);
+/* Return whether each volume there is on a lost worker, and has a standby copy within reach. */
+bool left_behind_can_fail_over(const json_t *volumes, struct copy_place place);
+
+/* Restore the volumes of which that is true, one after the other. `is_gone` is as in
+ * operator.RestoreVolumeRequest. Return false after printing why one has failed. */
+bool left_behind_fail_over(const char *program, const struct operate *operate,
+                           const json_t *volumes, struct copy_place place, bool is_gone);
 
 /* Print what the tasks that are tied to a zone's workers wait for, except the sentences that are
  * keys of the object `printed`. Add the others to it. */
