@@ -149,6 +149,19 @@ bool filter_avoids_all(const struct view *view, const struct place_group *group)
     return count > 0 && count >= group->cluster->healthy_workers;
 }
 
+bool filter_is_open(const struct place_group *group, const struct worker *worker)
+{
+    const bool may_resume = worker->only_drains && group->deployment &&
+                            group->deployment->policy == VOLUMES_HOLD &&
+                            (worker->emptying == VIEW_STAYS || group->now_ms < worker->empty_by_ms);
+
+    for (size_t i = 0; may_resume && i < group->volumes.tying; i++)
+        if (group->volumes.items[i]->resumes &&
+            seqmap_get(&group->volumes.items[i]->copies, worker->seq))
+            return true;
+    return worker->active;
+}
+
 enum place_reason filter_worker(const struct view *view, const struct place_group *group,
                                 const struct worker *worker)
 {
@@ -156,7 +169,7 @@ enum place_reason filter_worker(const struct view *view, const struct place_grou
 
     if (!pool_matches(group->need->pool, worker->pool))
         return PLACE_POOL;
-    if (!worker->active)
+    if (!filter_is_open(group, worker))
         return PLACE_INACTIVE;
     if (!worker->connected)
         return PLACE_AGENT;

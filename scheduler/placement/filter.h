@@ -25,6 +25,9 @@ bool filter_avoids_all(const struct view *view, const struct place_group *group)
 /* Return whether a worker that filter_allows() has accepted has capacity for another task. */
 bool filter_has_capacity(const struct worker *worker, const struct need *need);
 
+/* Return whether the worker is active, or takes back held tasks that a failed move has stopped. */
+bool filter_is_open(const struct place_group *group, const struct worker *worker);
+
 /* Return PLACE_OK, or the first failed condition. Later reasons mean that more conditions are
  * met. */
 enum place_reason filter_worker(const struct view *view, const struct place_group *group,

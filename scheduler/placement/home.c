@@ -63,8 +63,9 @@ static struct home blocked(enum view_wait_reason reason, uint64_t worker_seq,
 
 /* Of several copies, only the one that the service itself used last is known to have its data. */
 static struct home home_of_volume(const struct view *view, const struct volume *volume,
-                                  const struct service *service)
+                                  const struct place_group *group)
 {
+    const struct service *service = group->service;
     scope(copies_fini) struct copies copies = copies_for(volume, service);
     const struct copy *copy = copies.count ? copies.items[0] : NULL;
     struct worker *worker = copy ? seqmap_get(&view->workers, copy->worker_seq) : NULL;
@@ -82,7 +83,7 @@ static struct home home_of_volume(const struct view *view, const struct volume *
         return blocked(VIEW_WAIT_LOST, worker->seq, volume);
     if (copy->state == VIEW_COPY_MISSING)
         return blocked(VIEW_WAIT_MISSING, worker->seq, volume);
-    if (!worker->active)
+    if (!filter_is_open(group, worker))
         return blocked(VIEW_WAIT_DRAINING, worker->seq, volume);
     return (struct home){.worker = worker,
                          .wait = {VIEW_WAIT_UNFIT, worker->seq, .volume = volume->name}};
@@ -94,7 +95,7 @@ struct home home_find(const struct view *view, const struct place_group *group)
 
     for (size_t i = 0; i < group->volumes.tying; i++) {
         const struct volume *volume = group->volumes.items[i];
-        struct home other = home_of_volume(view, volume, group->service);
+        struct home other = home_of_volume(view, volume, group);
 
         if (other.is_blocked)
             return other;

@@ -225,6 +225,7 @@ void view_put_worker(struct view *view, const struct view_worker *from)
     worker->registered_ms = from->registered_ms;
     worker->pool = view_pool_at(view, from->pool ? from->pool : "");
     worker->active = from->active;
+    worker->only_drains = from->only_drains;
     worker->connected = from->connected;
     view->impaired += from->impaired;
     view->impaired -= worker->impaired;

@@ -58,6 +58,7 @@ struct view_worker {
     const char *pool; /* Its capacity provider, such as "FARGATE"; "": none. */
     bool active;      /* Its status is ACTIVE, and its zone open. */
     bool leaving;     /* Its tasks have to be replaced elsewhere, as when it is DRAINING. */
+    bool only_drains; /* It is DRAINING, but does not shut down, and its zone is open. */
     enum view_emptying emptying;
     uint64_t empty_by_ms; /* If emptying: when to stop its tasks. */
     bool connected;
@@ -266,6 +267,7 @@ struct view_volume {
     const char *name;
     enum view_lock lock;
     bool is_pooled; /* It is in the file system pool, and so on no particular worker. */
+    bool resumes;   /* As in volume.Volume. */
 };
 
 enum view_copy_state {

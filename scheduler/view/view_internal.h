@@ -76,6 +76,7 @@ struct worker {
     struct resource_set resources_used;
     struct resource_set resources_held;
     struct list residents; /* Its tasks in any phase. */
+    bool only_drains;
     enum view_emptying emptying;
     uint64_t empty_by_ms;
     struct list emptying_link;    /* In view->emptying, if it is emptying. */

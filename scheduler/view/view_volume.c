@@ -78,6 +78,7 @@ void view_put_volume(struct view *view, const struct view_volume *from)
     }
     volume->lock = from->lock;
     volume->is_pooled = from->is_pooled;
+    volume->resumes = from->resumes;
     queue_users(view, volume);
 }
 
@@ -90,7 +91,7 @@ void view_remove_volume(struct view *view, uint64_t volume_seq)
     seqmap_remove(&view->volumes, volume_seq);
     volume->seq = 0;
     volume->lock = VIEW_UNLOCKED;
-    volume->is_pooled = false;
+    volume->is_pooled = volume->resumes = false;
     clear_copies(volume);
     queue_users(view, volume);
     drop_if_unused(view, volume);

@@ -28,7 +28,7 @@ struct volume {
     char *key;        /* In view->volume_names. */
     const char *name; /* Points into `key`. */
     enum view_lock lock;
-    bool is_pooled;
+    bool is_pooled, resumes;
     struct seqmap copies; /* By worker seq. */
     struct seqmap users;  /* The deployments that name it, by their addresses. */
     uint64_t first_token; /* The flight that places its first task; may be over. */

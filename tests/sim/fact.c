@@ -66,7 +66,7 @@ static const struct {
                       N(placed, desired)}},
     [FACT_GIVEN] = {"GIVEN",
                     {N(given, index), I(given), N(given, worker_seq), N(given, status),
-                     N(given, connected)}},
+                     N(given, connected), N(given, resumes)}},
     [FACT_EXPIRED] = {"EXPIRED", {I(run)}},
     [FACT_KNOWS] = {"KNOWS", {N(level, level)}},
     [FACT_NEEDED] = {"NEEDED", {N(level, level), N(level, index)}},

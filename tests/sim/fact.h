@@ -258,6 +258,7 @@ struct fact {
             uint64_t worker_seq;
             uint64_t status; /* The worker's status at that index. */
             uint64_t connected;
+            uint64_t resumes; /* A volume there has had its tasks stopped by a move that failed. */
         } given;
         struct {
             uint64_t level;

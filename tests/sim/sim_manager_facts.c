@@ -9,6 +9,7 @@
 #include "proto/limits/ecs.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_write.h"
+#include "server/api/volumes/tables.h"
 #include "server/base/err.h"
 #include "server/base/must.h"
 #include "storage/log.h"
@@ -108,6 +109,15 @@ static void report_if_placed(struct sim_manager *manager, struct txn *txn, uint6
     state__deployment__free_unpacked(deployment, NULL);
 }
 
+static int note_resuming(void *context, struct txn *txn, uint64_t volume_seq)
+{
+    scope(volume_record_free) Volume__Volume *volume = NULL;
+
+    must_succeed(table_get(txn, &volume_table, key_number(volume_seq), &volume));
+    *(uint64_t *)context |= volume->resumes != 0;
+    return WALK_CONTINUE;
+}
+
 /* Placements that apply refused are not in the tables, and are skipped. */
 static void report_given(struct sim_manager *manager, struct txn *txn, uint64_t index,
                          Command__Placement *const *placements, size_t count)
@@ -124,6 +134,7 @@ static void report_given(struct sim_manager *manager, struct txn *txn, uint64_t 
             fact.given.worker_seq = seq;
             fact.given.status = worker->status;
             fact.given.connected = usage->connected != 0;
+            must_succeed(table_volumes_of_worker(txn, seq, note_resuming, &fact.given.resumes));
             manager_report_fact(manager, fact);
         }
         state__worker__free_unpacked(worker, NULL);

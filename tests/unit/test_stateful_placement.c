@@ -102,7 +102,7 @@ static void add_service_with_volumes(enum service_volumes policy)
 
     for (uint64_t i = 0; i < 2; i++)
         view_put_volume(world.view, &(struct view_volume){i + 1, WORLD_CLUSTER, names[i],
-                                                          VIEW_UNLOCKED, false});
+                                                          VIEW_UNLOCKED, false, false});
     service = world_add_service(&world, 1, 1024, 1024);
     world_primary(service)->volumes = (struct view_volumes){WORLD_CLUSTER, names, 2, 2};
     world_primary(service)->policy = policy;

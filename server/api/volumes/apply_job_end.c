@@ -65,6 +65,8 @@ int job_fail(struct apply *a, Volume__Volume *volume, const struct sites *sites,
     int r = abandon_target(a, sites, is_from_target);
 
     text_set(&volume->job->problem, problem);
+    if (volume->job->kind == VOLUME__JOB_KIND__JOB_MOVE && !apply_is_before(a, LEVEL_STANDBYS))
+        volume->resumes |= volume_is_locked(volume);
     if (volume->job->kind == VOLUME__JOB_KIND__JOB_BACKUP)
         volume_count_failed_backup(a, volume, problem);
     return err_up(r < 0 ? r : end_job(a, volume));
@@ -119,6 +121,7 @@ int job_switch(struct apply *a, Volume__Volume *volume, const struct sites *site
 
     if (r < 0)
         return err_up(r);
+    volume->resumes = false;
     if (volume->job->to_pool)
         return err_up(switch_to_pool(a, volume, sites));
     r = pool_replace(a, volume, "", false);

@@ -158,6 +158,10 @@ static int follow_use(struct apply *a, const State__Task *task, const struct vol
         volume->pool_is_filled = true;
         r = volume_put(a, volume);
     }
+    if (r == 0 && volume->resumes && use->serves) {
+        volume->resumes = false;
+        r = volume_put(a, volume);
+    }
     if (r != 0 || use->state != STATE__TASK_STATE__TASK_STOPPED)
         return r < 0 ? err_up(r) : 0;
     r = note_if_stray(a, volume, task->worker_seq, use);

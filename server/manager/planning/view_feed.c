@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "server/api/ecs/instance/flapping.h"
+#include "server/api/ecs/instance/shutdown.h"
 #include "server/api/ecs/task/layout/records.h"
 #include "server/api/operator/tables.h"
 #include "server/api/state/tables.h"
@@ -28,6 +29,7 @@ static void set_availability(struct view_worker *put, const State__Worker *worke
     put->active = worker->status == STATE__WORKER_STATUS__WORKER_ACTIVE &&
                   zone == STATE__ZONE_STATUS__ZONE_OPEN;
     put->leaving = !put->active;
+    put->only_drains = worker_only_drains(worker) && zone == STATE__ZONE_STATUS__ZONE_OPEN;
     if (worker->status == STATE__WORKER_STATUS__WORKER_INACTIVE) {
         put->emptying = VIEW_DEREGISTERED;
     } else if (zone == STATE__ZONE_STATUS__ZONE_FENCED) {
@@ -283,8 +285,8 @@ static void update_from_change(struct view *view, const struct change *change,
 
 static void put_volume(struct view *view, const Volume__Volume *volume)
 {
-    struct view_volume put = {volume->seq, volume->cluster_seq, volume->name, VIEW_UNLOCKED,
-                              volume_is_pooled(volume)};
+    struct view_volume put = {volume->seq,   volume->cluster_seq,      volume->name,
+                              VIEW_UNLOCKED, volume_is_pooled(volume), volume->resumes};
 
     if (volume_is_locked(volume))
         put.lock =

@@ -15,3 +15,10 @@ static inline bool worker_is_shutting_down(const State__Worker *worker)
 {
     return worker->drain_deadline_ms > worker->draining_ms + SHUTDOWN_DRAIN_S * 1000 / 2;
 }
+
+/* Return whether it drains, but its machine stays up for now. */
+static inline bool worker_only_drains(const State__Worker *worker)
+{
+    return worker->status == STATE__WORKER_STATUS__WORKER_DRAINING &&
+           !worker_is_shutting_down(worker);
+}

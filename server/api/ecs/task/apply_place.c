@@ -49,8 +49,6 @@ static const char *resource_shortage(const State__Worker *worker, const State__W
 static const char *capacity_refusal(const State__Worker *worker, const State__WorkerUsage *usage,
                                     const State__TaskDefinition *definition)
 {
-    if (worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE || !usage->connected)
-        return "AGENT";
     if ((uint64_t)usage->cpu + definition->cpu > worker->cpu)
         return "RESOURCE:CPU";
     if ((uint64_t)usage->memory + definition->memory > worker->memory)
@@ -82,12 +80,14 @@ static bool serves_cluster(struct apply *a, const State__Worker *worker, uint64_
 
 /* Check the worker. If the placement is accepted, *out is the worker's record, valid until the
  * command ends. */
-static int check_worker(struct apply *a, const struct placing *placing, uint64_t worker_seq,
-                        const State__Worker **out, const char **out_refusal)
+static int check_worker(struct apply *a, const struct placing *placing,
+                        const Command__Placement *placement, const State__Worker **out,
+                        const char **out_refusal)
 {
     const State__Worker *worker;
     struct loaded *usage;
-    int r = read_worker(a, worker_seq, &worker);
+    bool resumes;
+    int r = read_worker(a, placement->worker_seq, &worker);
 
     *out_refusal = "AGENT";
     if (r == TABLE_ABSENT)
@@ -96,9 +96,14 @@ static int check_worker(struct apply *a, const struct placing *placing, uint64_t
         return err_up(r);
     if (!serves_cluster(a, worker, placing->cluster_seq))
         return 0;
-    r = load_usage(a, worker_seq, &usage);
+    r = load_usage(a, worker->seq, &usage);
+    if (r == 0)
+        r = tied_resumes(a, placing, placement, worker, &resumes);
     if (r != 0)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
+    if (!usage->usage->connected ||
+        (worker->status != STATE__WORKER_STATUS__WORKER_ACTIVE && !resumes))
+        return 0;
     *out = worker;
     *out_refusal = capacity_refusal(worker, usage->usage, placing->definition);
     if (!*out_refusal)
@@ -241,7 +246,7 @@ int place_task(struct apply *a, const struct placing *placing, const Command__Pl
     int r = check_id(a, placement->task_id, out_refusal);
 
     if (r == 0 && !*out_refusal)
-        r = check_worker(a, placing, placement->worker_seq, &worker, out_refusal);
+        r = check_worker(a, placing, placement, &worker, out_refusal);
     if (r == 0 && !*out_refusal)
         r = tied_check(a, placing, placement, worker, out_refusal);
     if (r < 0)

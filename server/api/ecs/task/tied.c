@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "server/api/ecs/instance/shutdown.h"
 #include "server/api/ecs/service/apply.h"
 #include "server/api/ecs/service/writers.h"
 #include "server/api/kit/tables_write.h"
@@ -202,15 +203,41 @@ int tied_check_stop(struct apply *a, const State__Service *service, uint64_t tas
     return out_up(r);
 }
 
+/* Return what the checks need of a task that does not exist yet. It borrows from the arguments. */
+static State__Task planned_task(const struct placing *placing, const Command__Placement *placement)
+{
+    return (State__Task){.cluster_seq = placing->cluster_seq,
+                         .worker_seq = placement->worker_seq,
+                         .service_seq = placing->service_seq,
+                         .member = placement->member,
+                         .tags = placing->tags,
+                         .n_tags = placing->tag_count};
+}
+
+int tied_resumes(struct apply *a, const struct placing *placing,
+                 const Command__Placement *placement, const State__Worker *worker, bool *out)
+{
+    const State__Task task = planned_task(placing, placement);
+    struct uses uses;
+    int r;
+
+    *out = false;
+    if (!worker_only_drains(worker) || task.service_seq == 0)
+        return 0;
+    r = read_uses(a, placing->definition, &task, worker, &uses);
+    for (size_t i = 0; r >= 0 && uses.holding > 0 && i < uses.mounted.count && !*out; i++) {
+        scope(volume_record_free) Volume__Volume *volume = NULL;
+
+        r = table_volume_by_name(a->txn, task.cluster_seq, uses.mounted.names[i], &volume);
+        *out = volume && volume->resumes;
+    }
+    return r < 0 ? err_up(r) : 0;
+}
+
 int tied_check(struct apply *a, const struct placing *placing, const Command__Placement *placement,
                const State__Worker *worker, const char **out_refusal)
 {
-    const State__Task task = {.cluster_seq = placing->cluster_seq,
-                              .worker_seq = worker->seq,
-                              .service_seq = placing->service_seq,
-                              .member = placement->member,
-                              .tags = placing->tags,
-                              .n_tags = placing->tag_count};
+    const State__Task task = planned_task(placing, placement);
     struct uses uses;
     int r = check_member(a, placing, &task, out_refusal);
 

@@ -14,6 +14,11 @@ extern const struct record_table member_slot_table;
 int tied_check(struct apply *a, const struct placing *placing, const Command__Placement *placement,
                const State__Worker *worker, const char **out_refusal);
 
+/* Get whether the worker takes the task although it drains, because a move of a volume that holds
+ * the task there has failed (volume.Volume.resumes). */
+int tied_resumes(struct apply *a, const struct placing *placing,
+                 const Command__Placement *placement, const State__Worker *worker, bool *out);
+
 /* Refuse the command unless it is this member's turn to stop. Above the desired count, the next
  * higher member must have stopped. Otherwise a healthy member stops only if all are healthy. */
 int tied_check_stop(struct apply *a, const State__Service *service, uint64_t task_seq);
