@@ -7,6 +7,7 @@ import datetime
 import json
 import os
 import random
+import shutil
 import sqlite3
 import time
 
@@ -77,6 +78,16 @@ def test_a_workers_wrong_clock_does_not_misdate_states(lab, writers):
     writer.cais("volumes", "remove", "dated-data", "--yes")
     listed = json.loads(writer.cais("volumes", "history", "dated-data", "--json"))["states"]
     assert max(each for kept in listed for each in kept["times"]) <= time.time()
+
+
+@pytest.mark.skipif(not shutil.which("rsync"), reason="rsync is not installed")
+def test_a_move_to_a_third_worker_takes_both_volumes(lab, writers):
+    writer = writers("together")
+    writer.wait_copied()
+    third = next(name for name in lab.workers() if name not in (writer.worker(), writer.standby()))
+    assert writer.cais("volumes", "move", "together-data", third).count(f"is moved to {third}") == 2
+    writer.wait_writing()
+    assert [lost for lost, _, _ in writer.starts()] == [0]
 
 
 def test_a_service_waits_for_its_dead_machine_until_the_command_that_it_shows(lab, writers):

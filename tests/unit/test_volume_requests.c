@@ -163,6 +163,8 @@ TEST(a_second_volume_follows_the_first)
     add_service("two", SHARED("one") "," SHARED("two"), MOUNT("one") "," MOUNT("two"), 2, W1);
     has_directories(W1, "data one two");
     call("MoveVolume", "{'name':'one','worker':'w2'}");
+    call("CancelVolumeJob", "{'name':'two'}");
+    ck_assert_done();
     ck_assert_uint_eq(chosen_for("two"), W2);
 }
 

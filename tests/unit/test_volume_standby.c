@@ -343,6 +343,50 @@ TEST(a_shutdown_does_not_wait_for_a_volume_that_cannot_move)
     ck_assert(!has_moves);
 }
 
+/* ---- moves to other workers */
+
+TEST(a_move_by_rsync_takes_along_every_volume_that_holds_the_same_tasks)
+{
+    add_pair();
+    add_tagged_service("next", SHARED("b") "," SHARED("c"), MOUNT("b") "," MOUNT("c"), SHARING, 3,
+                       W1);
+    has_store(W1, "a b c data", GIB, "");
+    call("MoveVolume", "{'name':'a','worker':'w3'}");
+    ck_assert_done();
+    ck_assert_ptr_null(data()->job);
+    for (const char *const *name = (const char *const[]){"a", "b", "c", NULL}; *name; name++) {
+        const Volume__Job *job = volume_named(*name)->job;
+
+        ck_assert_msg(job && job->target_seq == W3 && job->step == LISTEN, "%s stays", *name);
+    }
+}
+
+TEST(a_move_is_refused_if_another_volume_of_its_task_cannot_follow)
+{
+    add_pair();
+    call("BackupVolume", "{'name':'b'," PLAN "}");
+    call("MoveVolume", "{'name':'a','worker':'w3'}");
+    ck_assert_refused_with("volume \"b\" has a backup in progress");
+    ck_assert_ptr_null(volume_named("a")->job);
+}
+
+TEST(a_drain_reports_why_a_volume_without_a_standby_copy_cannot_follow_its_group)
+{
+    add_service("mixed", SHARED("a") "," SHARED("b"),
+                MOUNT("a") ",{'sourceVolume':'b','containerPath':'/b','readOnly':true}", 2, W1);
+    add_tagged_service("writer", SHARED("b"), MOUNT("b"), "{'key':'cais:volumes','value':'any'}", 3,
+                       W1);
+    has_store(W1, "a b data", GIB, "");
+    has_store(W3, "b", GIB, "");
+    unfit_seq = W3;
+    drain(W1);
+    lead();
+    run_rounds(W1, "");
+    lead();
+    ck_assert_ptr_null(volume_named("a")->job);
+    ck_assert_contains(volume_named("a")->standby->obstacle, "cannot move volume \"b\"");
+}
+
 /* ---- failovers */
 
 TEST(a_lost_worker_is_waited_for_until_the_operator_restores)

@@ -7,6 +7,7 @@
 #include "server/api/volumes/find.h"
 #include "server/api/volumes/job.h"
 #include "server/api/volumes/job_checks.h"
+#include "server/api/volumes/move_draft.h"
 #include "server/api/volumes/pool.h"
 #include "server/api/volumes/standby/state_draft.h"
 #include "server/migrations/state/agent_version.h"
@@ -98,6 +99,18 @@ int job_draft_add_target(struct txn *txn, struct job_draft *draft, const char *w
                             &obstacle);
     job_draft_refuse(draft, obstacle);
     return err_up(r);
+}
+
+void job_draft_add_companion(struct job_draft *draft, struct job_draft *other)
+{
+    if (other->problem) {
+        draft->problem = steal(other->problem);
+        return;
+    }
+    draft->companions =
+        mem_grow(draft->companions, draft->companion_count, sizeof *draft->companions);
+    draft->companions[draft->companion_count++] =
+        (struct job_draft){.volume = steal(other->volume), .job = steal(other->job)};
 }
 
 /* Choose the worker that reads or writes the pool. */
@@ -233,7 +246,7 @@ int job_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request,
         return r < 0 ? err_up(r) : 0;
     r = state_draft_move(txn, request, fit, out);
     if (r < 0 || out->job)
-        return err_up(r);
+        return err_up(r < 0 ? r : move_draft_add_others(txn, out));
     is_local = request->to_pool || volume_is_pooled(out->volume);
     job_draft_add_job(out, VOLUME__JOB_KIND__JOB_MOVE,
                       is_local ? VOLUME__STEP__STEP_COPY : VOLUME__STEP__STEP_LISTEN);
@@ -242,7 +255,7 @@ int job_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request,
     r = job_draft_add_target(txn, out, request->worker, fit);
     if (is_local)
         out->job->source_seq = out->job->target_seq;
-    return err_up(r);
+    return err_up(r < 0 ? r : move_draft_add_others(txn, out));
 }
 
 static int draft_backup(struct txn *txn, const Operator__VolumeBackupPlan *changes,

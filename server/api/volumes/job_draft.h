@@ -13,7 +13,7 @@ struct job_draft {
     Volume__Job *job;          /* Without its id and times. */
     Command__Problem *problem; /* If set, the request is refused, and the rest is incomplete. */
     bool creates; /* No job is needed: the volume has no data, and starts in the pool. */
-    /* A job with from_state includes the other volumes of its group. Their drafts are here. */
+    /* The drafts for the other volumes of its group, or for those that hold the same tasks. */
     struct job_draft *companions;
     size_t companion_count;
 };
@@ -24,6 +24,8 @@ void job_draft_add_job(struct job_draft *draft, Volume__JobKind kind, Volume__St
 void job_draft_refuse(struct job_draft *draft, char *obstacle);
 int job_draft_add_target(struct txn *txn, struct job_draft *draft, const char *worker,
                          const struct job_fit *fit);
+/* Take over the problem of `other`, or else its volume and its job. */
+void job_draft_add_companion(struct job_draft *draft, struct job_draft *other);
 
 /* These fill in *out, which must be empty. `fit` may be NULL. Any request is accepted. */
 int job_draft_move(struct txn *txn, const Operator__MoveVolumeRequest *request,

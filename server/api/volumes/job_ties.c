@@ -4,6 +4,8 @@
 
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
+#include "server/api/state/tables.h"
+#include "server/api/volumes/policy.h"
 #include "server/base/mem.h"
 #include "server/model/task/member.h"
 #include "server/model/task/volume.h"
@@ -60,11 +62,41 @@ static int add_holders(const struct reader *reader, const char *name, struct seq
     return err_up(scan.error);
 }
 
+/* A volume that its service no longer mounts, or only as a cache, holds nothing. */
+static int add_holding(const struct reader *reader, const State__Service *service,
+                       const State__TaskDefinition *definition)
+{
+    scope(settings_record_free) State__Settings *settings = NULL;
+    scope(seq_set_fini) struct seq_set found = {0};
+    struct mounted mounted;
+    int r = table_settings(reader->txn, &settings);
+
+    mounted_of(definition, &mounted);
+    if (r != 0 || policy_of_tasks(settings, service, &mounted) != VOLUMES_HOLD)
+        return r < 0 ? err_up(r) : 0;
+    if (*reader->member)
+        mounted.count = mounted.written_count;
+    for (size_t i = 0; i < mounted.count && r >= 0; i++) {
+        scope(text_free) char *name =
+            volume_stored_name(definition->spec, mounted.volumes[i], reader->member);
+        scope(volume_record_free) Volume__Volume *volume = NULL;
+
+        r = table_volume_by_name(reader->txn, reader->volume->cluster_seq, name, &volume);
+        if (volume)
+            seq_set_add(&found, volume->seq);
+    }
+    for (size_t i = 0; i < found.count && seq_set_has(&found, reader->volume->seq); i++)
+        seq_set_add(&reader->ties->holding, found.items[i]);
+    return r < 0 ? err_up(r) : 0;
+}
+
 static int add_companions(const struct reader *reader, const State__Service *service)
 {
     scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     int r = table_service_definition(reader->txn, service, &definition);
 
+    if (r == 0)
+        r = add_holding(reader, service, definition);
     for (size_t i = 0; r == 0 && definition->spec && i < definition->spec->n_volumes; i++) {
         const Ecs__Volume *volume = definition->spec->volumes[i];
         scope(text_free) char *name = NULL;
@@ -144,5 +176,6 @@ void job_ties_fini(struct job_ties *ties)
 {
     seq_set_fini(&ties->services);
     seq_set_fini(&ties->companions);
+    seq_set_fini(&ties->holding);
     seq_set_fini(&ties->members);
 }

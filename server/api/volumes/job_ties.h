@@ -24,6 +24,7 @@ static inline void seq_set_fini_scoped(struct seq_set *set)
 struct job_ties {
     struct seq_set services;   /* The ACTIVE services that use it now, or used a copy last. */
     struct seq_set companions; /* The workers that have their tasks' other volumes. */
+    struct seq_set holding;    /* The volumes that hold the same tasks, by their seqs. */
     struct seq_set members;    /* The workers that have the other members' volumes. */
 };
 

@@ -6,6 +6,7 @@
 #include "server/api/render.h"
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/job_ties.h"
+#include "server/api/volumes/move_draft.h"
 #include "storage/record.h"
 
 enum {
@@ -281,6 +282,9 @@ int standby_target_choose(struct txn *txn, const struct job_fit *fit, uint64_t n
     command->target_seq = search.best.worker_seq;
     if (!search.obstacle)
         search.obstacle = steal(search.best.obstacle);
+    r = search.obstacle ? 0 : move_draft_check_others(txn, command, &search.obstacle);
+    if (r < 0)
+        return err_up(r);
     message_set_text(&command->obstacle, mem_string(search.obstacle ? search.obstacle : ""));
     message_set_text(&command->problem, mem_string(command->target_seq ? "" : why_none(&search)));
     *out_changes = command->is_new_group || differs(&search, command);

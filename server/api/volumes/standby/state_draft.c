@@ -66,13 +66,8 @@ static int add_companion(struct txn *txn, const struct terms *terms, Volume__Vol
 
     if (r < 0)
         return err_up(r);
-    if (other.problem) {
-        draft->problem = steal(other.problem);
-    } else if (other.job) {
-        draft->companions =
-            mem_grow(draft->companions, draft->companion_count, sizeof *draft->companions);
-        draft->companions[draft->companion_count++] =
-            (struct job_draft){.volume = steal(other.volume), .job = steal(other.job)};
+    if (other.job) {
+        job_draft_add_companion(draft, &other);
     } else if (terms->kind == VOLUME__JOB_KIND__JOB_MOVE) {
         job_draft_refuse(draft,
                          mem_format("its tasks also use the volume \"%.128s\", whose standby "
