@@ -187,6 +187,7 @@ static int open_rpc(struct manager *manager)
         .cluster = manager->startup.self.cluster,
         .certificate_life_s = manager->options.certificate_life_s,
         .env = manager->store.env,
+        .usages = manager->usages,
         .traffic = manager->traffic,
         .addresses = manager->address_reports,
         .managers = manager->transport.live,

@@ -30,6 +30,7 @@ struct shutdown {
     enum phase called_phase; /* That of the last call. */
     uint64_t deadline_ms;    /* Of the phase. */
     uint64_t responded_ms;   /* The leader's last response, or the start of the shutdown. */
+    bool awaits_pool;        /* By the last response. */
     void (*done)(void *context);
     void *context;
 };
@@ -50,6 +51,7 @@ static const struct {
 static void next_phase(struct shutdown *shutdown)
 {
     shutdown->phase++;
+    shutdown->awaits_pool = false;
     shutdown->deadline_ms = clock_steady_ms() + phases[shutdown->phase].limit_ms;
 }
 
@@ -79,7 +81,8 @@ static void on_wake(void *context)
     if (shutdown->phase == LINGER && now_ms >= shutdown->deadline_ms)
         shutdown->done(shutdown->context);
     else if (now_ms >= shutdown->deadline_ms)
-        give_up_phase(shutdown, "tasks were left at its time limit");
+        give_up_phase(shutdown, shutdown->awaits_pool ? "the pool was not healed at its time limit"
+                                                      : "tasks were left at its time limit");
     else if (phases[shutdown->phase].needs_leader &&
              now_ms >= shutdown->responded_ms + LEADERLESS_MS)
         give_up_phase(shutdown, "no leader responds, or it is too old");
@@ -95,6 +98,9 @@ static bool on_result(void *context, struct watch_result *result)
     if (!response)
         return false;
     shutdown->responded_ms = clock_steady_ms();
+    if (*response->pool_problem && !shutdown->awaits_pool)
+        log_info("shutdown.awaits_pool reason=\"%s\"", response->pool_problem);
+    shutdown->awaits_pool = *response->pool_problem;
     if (response->is_done && shutdown->called_phase == shutdown->phase)
         next_phase(shutdown);
     else

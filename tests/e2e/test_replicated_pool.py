@@ -4,6 +4,7 @@ The series has today's date as its seed. CAIS_SEED chooses another, and E2E_FAUL
 """
 import os
 import re
+import signal
 import socket
 import struct
 import time
@@ -189,8 +190,13 @@ def test_maintenance_waits_for_healing(site):
     drain = a.daemon("drain", "cais", "workers", "drain", "b")
     harness.wait_until("the drain waits", lambda: "waiting for the pool: a replica lacks changes" in drain.log())
     assert "DRAINING" not in site.try_cais("workers").stdout
+    agent = c.unit("worker")
+    os.kill(agent.pid(), signal.SIGPWR)
+    harness.wait_until("a shutdown waits", lambda: 'shutdown.awaits_pool reason="a replica lacks changes' in agent.log())
     guide.shell(a, "gluster volume heal cais enable")
     harness.wait_until("the drain starts", lambda: "b drains" in drain.log(), bound=RECOVERY_S)
+    harness.wait_until("the shutdown ends", lambda: not agent.runs(), bound=RECOVERY_S)
+    agent.start()
     site.wait_until_whole()
 
     # b and c each miss a write that only a and the other have.

@@ -38,6 +38,51 @@ static Ask__Usages *query_top(const char *service, Ask__Top__By by, uint32_t max
     return out;
 }
 
+/* Report the replica at `host`, a or b, with changes that the other lacks. */
+static void report_replica(unsigned worker, const char *host, uint32_t clients, uint64_t backlog)
+{
+    scope(buffer_fini) struct buffer packed = {0};
+    Ask__PoolPeer a = ASK__POOL_PEER__INIT, b = ASK__POOL_PEER__INIT, *peers[] = {&a, &b};
+    Ask__PoolReplica replica = ASK__POOL_REPLICA__INIT;
+    Worker__Usage usage = WORKER__USAGE__INIT;
+
+    a.host = "a";
+    b.host = "b";
+    replica.host = (char *)host;
+    replica.client_count = clients;
+    replica.backlog = backlog;
+    replica.peers = peers;
+    replica.n_peers = 2;
+    usage.pool_replica = &replica;
+    worker__usage__pack(&usage, buffer_extend(&packed, worker__usage__get_packed_size(&usage)));
+    usages_put(usages, id_of(worker), (struct bytes){packed.base, packed.len}, 3000);
+}
+
+static const struct {
+    unsigned worker;
+    uint32_t clients_of_b;
+    uint64_t backlog;
+    const char *obstacle;
+} shutdowns[] = {
+    {3, 2, 0, NULL},
+    {3, 2, 7, "a replica lacks changes to 7 files"},
+    {3, 0, 0, "the replica at b is down"},
+    {4, 0, 7, NULL}, /* Its own replica is down already. */
+    {1, 2, 7, NULL}, /* It has no replica. */
+    {5, 2, 0, "this worker has not reported on it yet"},
+};
+
+TEST(a_machine_with_a_serving_replica_is_needed_until_the_pool_is_healed,
+     .rows = sizeof shutdowns / sizeof *shutdowns)
+{
+    scope(text_free) char *obstacle = NULL;
+
+    report_replica(3, "a", 2, shutdowns[_i].backlog);
+    report_replica(4, "b", shutdowns[_i].clients_of_b, 0);
+    obstacle = usages_pool_obstacle(usages, id_of(shutdowns[_i].worker), 3500);
+    ck_assert_pstr_eq(obstacle, shutdowns[_i].obstacle);
+}
+
 TEST(rates_are_of_the_time_between_two_reports)
 {
     Ask__Usages *found = query_top("", ASK__TOP__BY__CPU, 0, 3500);

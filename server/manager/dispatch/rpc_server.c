@@ -339,7 +339,8 @@ static void handle_other(struct rpc_server *server, struct grpc_call *call, cons
         grpc_fail(call, GRPC_PERMISSION_DENIED, "this worker was removed");
     else if (server->config.env && server->config.core &&
              strcmp(path, "/worker.Dispatcher/Shutdown") == 0)
-        shutdown_calls_handle(&CORE_HANDLE(server->config.core), server->config.env, call, message);
+        shutdown_calls_handle(&CORE_HANDLE(server->config.core), server->config.env,
+                              server->config.usages, call, message);
     else if (!(server->lines && worker_lines_handle(server->lines, call, path, message,
                                                     peer ? peer->worker_id : NULL)) &&
              !(server->node_calls && node_calls_handle(server->node_calls, call, path, message)) &&

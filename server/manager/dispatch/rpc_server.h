@@ -37,6 +37,7 @@ struct rpc_server_config {
     struct env *env;
     struct group_traffic *traffic;                    /* As in node_calls_config. */
     struct address_reports *addresses;                /* Likewise. */
+    struct usages *usages;                            /* For shutdowns; may be NULL. */
     struct live_managers *managers;                   /* For DNS; may be NULL. */
     struct unreachable *unreachable;                  /* The same. */
     const struct remote_broker_config *remote_broker; /* Copied. NULL disables operator sessions. */

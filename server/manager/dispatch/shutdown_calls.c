@@ -9,6 +9,7 @@
 #include "server/api/ecs/instance/shutdown.h"
 #include "server/api/operation.h"
 #include "server/api/render.h"
+#include "server/api/volumes/pool.h"
 #include "server/api/volumes/standby/standby.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
@@ -174,7 +175,7 @@ static int advance(struct progress *progress, struct txn *txn)
 
 /* Every agent sends RESUME when it starts, so that step does not wait for the core. Tables that
  * show the agent's session also show the drain before it. */
-static int run_step(const struct core_handle *handle, struct env *env,
+static int run_step(const struct core_handle *handle, struct env *env, struct usages *usages,
                     const Shutdown__ShutdownRequest *request, Shutdown__ShutdownResponse *out)
 {
     scope(txn_abort) struct txn *txn = NULL;
@@ -197,7 +198,10 @@ static int run_step(const struct core_handle *handle, struct env *env,
         return r < 0 ? err_up(r) : err_new(-EAGAIN);
     progress = (struct progress){handle, worker, cluster->name, request->step, .is_done = true};
     r = advance(&progress, txn);
-    out->is_done = progress.is_done;
+    if (usages && progress.step == SHUTDOWN__STEP__MOVE && progress.has_other_worker &&
+        pool_is_on_worker(worker))
+        out->pool_problem = usages_pool_obstacle(usages, worker->id, core_loop_now_ms());
+    out->is_done = progress.is_done && !out->pool_problem;
     return err_up(r);
 }
 
@@ -210,7 +214,7 @@ static void reply(struct grpc_call *call, const Shutdown__ShutdownResponse *resp
     grpc_reply(call, (struct bytes){packed.base, len});
 }
 
-void shutdown_calls_handle(const struct core_handle *handle, struct env *env,
+void shutdown_calls_handle(const struct core_handle *handle, struct env *env, struct usages *usages,
                            struct grpc_call *call, struct bytes message)
 {
     Shutdown__ShutdownRequest *request =
@@ -218,13 +222,15 @@ void shutdown_calls_handle(const struct core_handle *handle, struct env *env,
     Shutdown__ShutdownResponse response = SHUTDOWN__SHUTDOWN_RESPONSE__INIT;
     const struct identity *peer = grpc_call_peer(call);
 
+    response.pool_problem = NULL;
     if (!request || (unsigned)request->step > SHUTDOWN__STEP__STOP)
         grpc_fail(call, GRPC_INVALID_ARGUMENT, "the request message is invalid");
     else if (peer && strcmp(peer->worker_id, request->worker_id) != 0)
         grpc_fail(call, GRPC_PERMISSION_DENIED, "the certificate belongs to another worker");
-    else if (run_step(handle, env, request, &response) < 0)
+    else if (run_step(handle, env, usages, request, &response) < 0)
         grpc_fail(call, GRPC_UNAVAILABLE, "the worker is not registered with this manager");
     else
         reply(call, &response);
+    free(response.pool_problem);
     message_free((ProtobufCMessage *)request);
 }

@@ -228,7 +228,7 @@ static void walk_worker(struct usages_walk *walk, const struct worker_reports *w
     walk->images_missing += usage && usage->images_missing > 0;
     if (usage && walk->pool)
         pool_reports_add(walk->pool, usage->pool_replica);
-    for (size_t i = 0; usage && i < usage->n_tasks; i++)
+    for (size_t i = 0; usage && walk->each && i < usage->n_tasks; i++)
         if (usage->tasks[i]->id.len == USAGES_ID_BYTES && usage->tasks[i]->group < usage->n_groups)
             walk_task(walk, worker_reports->worker, usage, usage->tasks[i],
                       elapsed_s > 0 ? same_task(before, usage->tasks[i], i) : NULL, elapsed_s);
@@ -288,4 +288,31 @@ void usages_walk(struct usages *usages, struct usages_walk *walk)
         free(all[i]);
     }
     free(all);
+}
+
+/* ---- the pool */
+
+static bool has_serving_replica(struct usages *usages, const char *worker_id)
+{
+    struct worker_reports worker_reports = {0};
+    Worker__Usage *usage =
+        copy_reports(usages, worker_id, &worker_reports) ? unpack(&worker_reports.last) : NULL;
+    const bool serves = usage && pool_replica_serves(usage->pool_replica);
+
+    if (usage)
+        worker__usage__free_unpacked(usage, NULL);
+    reports_fini(&worker_reports);
+    return serves;
+}
+
+char *usages_pool_obstacle(struct usages *usages, const char *worker_id, uint64_t now_ms)
+{
+    scope(pool_reports_fini) struct pool_reports pool = {0};
+
+    if (!usages_has(usages, worker_id, now_ms))
+        return mem_string("this worker has not reported on it yet");
+    if (!has_serving_replica(usages, worker_id))
+        return NULL;
+    usages_walk(usages, &(struct usages_walk){.now_ms = now_ms, .pool = &pool});
+    return pool_judge(&pool, false).text;
 }

@@ -32,6 +32,10 @@ void usages_put(struct usages *usages, const char *worker_id, struct bytes usage
 /* Return whether there is a fresh report from this worker. */
 bool usages_has(struct usages *usages, const char *worker_id, uint64_t now_ms);
 
+/* Return why the replicated pool cannot spare this worker's machine now, or NULL. The caller frees
+ * the result. */
+char *usages_pool_obstacle(struct usages *usages, const char *worker_id, uint64_t now_ms);
+
 /* Request that workers report at this interval; 0 for no preference. usages_wanted_ms() returns the
  * shortest requested interval, or 0. */
 enum usages_for { USAGES_FOR_SCALING, USAGES_FOR_METRICS, USAGES_FOR_ALL };

@@ -22,7 +22,8 @@ struct usages_rate {
 
 void usages_add(struct usages_rate *sum, const struct usages_rate *other);
 
-/* A walk through all fresh reports. It calls `each` for every container, and then for its task. */
+/* A walk through all fresh reports. It calls `each`, unless that is NULL, for every container, and
+ * then for its task. */
 struct usages_walk {
     uint64_t now_ms;
     size_t workers;            /* Workers with fresh reports. */

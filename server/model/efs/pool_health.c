@@ -39,7 +39,7 @@ void pool_reports_fini(struct pool_reports *reports)
         message_free(&reports->replicas[--reports->count]->base);
 }
 
-static bool serves(const Ask__PoolReplica *replica)
+bool pool_replica_serves(const Ask__PoolReplica *replica)
 {
     return replica && !*replica->problem && replica->client_count > 0;
 }
@@ -49,7 +49,7 @@ static size_t count_serving(const struct pool_reports *reports)
     size_t count = 0;
 
     for (size_t i = 0; i < reports->count; i++)
-        count += serves(reports->replicas[i]);
+        count += pool_replica_serves(reports->replicas[i]);
     return count;
 }
 
@@ -78,7 +78,8 @@ static bool is_stale_on(const struct pool_reports *reports, const char *host, ui
 static bool has_current_copy(const struct pool_reports *reports, uint64_t file)
 {
     for (size_t i = 0; i < reports->count; i++)
-        if (serves(reports->replicas[i]) && !is_stale_on(reports, reports->replicas[i]->host, file))
+        if (pool_replica_serves(reports->replicas[i]) &&
+            !is_stale_on(reports, reports->replicas[i]->host, file))
             return true;
     return false;
 }
@@ -127,23 +128,24 @@ static void judge_availability(const struct pool_reports *reports, bool has_lost
         const char *host = layout->peers[i]->host;
         const Ask__PoolReplica *replica = find_replica(reports, host);
 
-        if (serves(replica) && replica->client_count >= serving_count)
+        if (pool_replica_serves(replica) && replica->client_count >= serving_count)
             continue;
         health->unavailable++;
-        if (has_lost_one && !serves(replica) && serving_count + 1 == layout->n_peers)
+        if (has_lost_one && !pool_replica_serves(replica) && serving_count + 1 == layout->n_peers)
             continue;
         worsen(health, POOL_DEGRADED,
                mem_format("the replica at %s %s", host,
-                          !replica          ? "is not reported by any worker"
-                          : serves(replica) ? "is not connected to all machines"
-                                            : "is down"));
+                          !replica                       ? "is not reported by any worker"
+                          : pool_replica_serves(replica) ? "is not connected to all machines"
+                                                         : "is down"));
     }
 }
 
 static bool is_owed_to_serving(const struct pool_reports *reports, const Ask__PoolReplica *replica)
 {
     for (size_t i = 0; i < replica->n_peers; i++)
-        if (replica->peers[i]->is_behind && serves(find_replica(reports, replica->peers[i]->host)))
+        if (replica->peers[i]->is_behind &&
+            pool_replica_serves(find_replica(reports, replica->peers[i]->host)))
             return true;
     return replica->has_unexamined;
 }
@@ -156,7 +158,7 @@ static void judge_replica(const struct pool_reports *reports, const Ask__PoolRep
         worsen(health, POOL_UNKNOWN,
                mem_format("a replica cannot be checked: %s", replica->problem));
     }
-    if (serves(replica) && lists_conflict(reports, replica))
+    if (pool_replica_serves(replica) && lists_conflict(reports, replica))
         worsen(health, POOL_SPLIT_BRAIN,
                mem_string("files are in split-brain: no running replica has all their changes"));
     if (has_lost_one && !is_owed_to_serving(reports, replica))

@@ -29,6 +29,9 @@ struct pool_reports {
 void pool_reports_add(struct pool_reports *reports, const Ask__PoolReplica *replica);
 void pool_reports_fini(struct pool_reports *reports);
 
+/* Return whether the pool uses this replica, which may be NULL. */
+bool pool_replica_serves(const Ask__PoolReplica *replica);
+
 /* From best to worst. */
 enum pool_state { POOL_HEALED, POOL_HEALING, POOL_DEGRADED, POOL_UNKNOWN, POOL_SPLIT_BRAIN };
 
