@@ -14,10 +14,12 @@ import time
 import pytest
 
 import advice
+import compose
+import container_images
 import standby_writers
 import volume_jobs
 import volume_writer
-from harness import wait_until
+from harness import HANG_S, wait_until
 from standby_writers import LAB, Writer, wait_all_back
 
 pytestmark = pytest.mark.skipif(bool(standby_writers.missing()), reason=standby_writers.missing() or "")
@@ -161,7 +163,7 @@ def test_with_two_workers_the_one_that_returns_keeps_the_standby_copy_and_its_ne
     writer.wait_copied()
     worker = writer.cut_power()
     acknowledged = writer.lines()[-1].number
-    writer.cais("volumes", "restore", "two-data")
+    writer.cais("volumes", "restore", "two-data", "--gone")
     writer.wait_moved(worker)
     wait_all_back(lab)
     writer.wait_copied()
@@ -173,6 +175,49 @@ def test_with_two_workers_the_one_that_returns_keeps_the_standby_copy_and_its_ne
     assert acknowledged <= last_number(lab.directory / worker / "volumes" / aside) <= acknowledged + 1
     assert "is deleted" in writer.cais("volumes", "remove", aside, "--yes")
     writer.wait_copied()
+
+
+@pytest.mark.slow
+def test_compose_deletes_the_volume_of_a_lost_worker_and_offers_it_back(lab, tmp_path):
+    project = compose.Project(lab, tmp_path / "shop", IMAGE=container_images.make_image(tmp_path / "image", {"Cmd": ["sleep", "1000"]}))
+    project.write({"db": {"image": "$IMAGE", "init": True, "volumes": ["data:/data"]}}, volumes={"data": {}})
+    terminal = advice.Terminal(lab.directory)
+
+    def volumes(*words):
+        return lab.run_cais("volumes", *words, "--json", "--dir", lab.directory)
+
+    def errors(*words):
+        process = project.start(*words)
+        text = process.communicate(timeout=HANG_S)[1]
+        assert process.returncode == 0, text
+        return text
+
+    def shown():
+        return json.loads(volumes("show", "shop_data").stdout)["volume"]
+
+    project.up()
+    project.shell("db", "echo old >/data/file")
+    wait_until("it has a standby copy", lambda: shown().get("standby") == "current")
+    project.run("down", "--volumes")
+    wait_until("it is offered", lambda: "brings it back" in volumes("show", "shop_data").stderr)
+    terminal.cais("volumes show shop_data")
+    terminal.follow("it was deleted, and `cais volumes restore")
+    project.up()
+    assert project.shell("db", "cat /data/file") == "old"
+    project.run("down", "--volumes")
+    wait_until("it is offered", lambda: "brings it back" in volumes("show", "shop_data").stderr)
+    terminal.show(errors("up", "-d"))
+    assert project.shell("db", "ls /data") == ""
+    terminal.follow("name, run `cais volumes restore %s --to %s`")
+    project.up()
+    assert project.shell("db", "cat /data/file") == "old"
+
+    worker = next(copy["worker"] for copy in shown()["copies"] if copy["state"] == "present")
+    lab.cais("inject", "outage", worker)
+    wait_until("it is lost", lambda: any(copy["workerState"] == "lost" for copy in shown()["copies"]))
+    assert f"the worker {worker} is not connected, and deletes it when it returns" in errors("down", "--volumes")
+    wait_all_back(lab)
+    wait_until("it is deleted", lambda: "shop_data" not in compose.volumes(lab))
 
 
 def test_with_the_tag_a_writer_that_is_cut_off_ends_before_its_successor_starts(lab, writers):

@@ -727,6 +727,9 @@ TEST(a_deleted_volume_is_listed_and_comes_back)
     has_store(W3, "", GIB, "gone");
     ck_assert_contains(read_json("ListVolumeStates", "{}"),
                        "'name':'gone','cluster':'default','worker':'w3','isDeleted':true");
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'gone'}"),
+                       "`cais volumes restore gone --to 1s` brings it back");
+    ck_assert_lacks(read_json("DescribeVolume", "{'name':'gone','cluster':'other'}"), "restore");
     call("RestoreVolume", "{'name':'gone','time':99999}");
     ck_assert_done();
     complete_step_of("gone");

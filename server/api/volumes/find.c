@@ -4,6 +4,9 @@
 #include <string.h>
 
 #include "server/api/render.h"
+#include "server/api/volumes/advice.h"
+#include "server/api/volumes/standby/history.h"
+#include "server/model/task/volume_name.h"
 #include "storage/record.h"
 
 struct search {
@@ -12,8 +15,9 @@ struct search {
     const char *cluster; /* NULL: any. */
     Volume__Volume *found;
     char *found_in;
-    char *also_in; /* A second cluster that has the volume. */
-    char *member;  /* A member's volume whose name starts with `name`, as a hint. */
+    char *also_in;    /* A second cluster that has the volume. */
+    char *member;     /* A member's volume whose name starts with `name`, as a hint. */
+    char *deleted_in; /* A cluster in which it can be brought back. */
 };
 
 static void search_fini(struct search *search)
@@ -22,6 +26,7 @@ static void search_fini(struct search *search)
     free(search->found_in);
     free(search->also_in);
     free(search->member);
+    free(search->deleted_in);
 }
 
 static int note_member(void *context, struct txn *txn, struct bytes key, struct bytes value)
@@ -94,11 +99,39 @@ static int search_clusters(struct search *search)
     return r < 0 ? err_up(r) : 0;
 }
 
+/* search->deleted_in stays NULL unless a connected worker still has a state of the volume. */
+static int find_deleted(struct search *search)
+{
+    scope(cluster_record_free) State__Cluster *cluster = NULL;
+    scope(worker_record_free) State__Worker *holder = NULL;
+    Volume__Volume volume = {.name = (char *)search->name};
+    struct found_state found = {0};
+    int r = search->cluster ? table_cluster_by_name(search->txn, search->cluster, &cluster) : 0;
+
+    volume.cluster_seq = cluster ? cluster->seq : 0;
+    if (r == 0 && volume_name_is_valid(search->name))
+        r = history_find(search->txn, &volume, 0, UINT64_MAX, &found);
+    if (r == 0 && found.worker_seq)
+        r = table_worker(search->txn, found.worker_seq, &holder);
+    if (holder && !cluster)
+        r = table_cluster(search->txn, holder->cluster_seq, &cluster);
+    if (holder && cluster)
+        search->deleted_in = mem_string(cluster->name);
+    return r < 0 ? err_up(r) : 0;
+}
+
 static Command__Problem *not_found(const struct search *search)
 {
     scope(text_free) char *where =
         search->cluster ? mem_format(" in cluster \"%.64s\"", search->cluster) : mem_string("");
+    scope(text_free) char *argument =
+        search->deleted_in ? volume_argument(search->name, search->deleted_in) : NULL;
 
+    if (argument)
+        return problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
+                           "there is no volume \"%.64s\"%s: it was deleted, and `cais volumes "
+                           "restore %s --to 1s` brings it back",
+                           search->name, where, argument);
     if (search->member)
         return problem_new(COMMAND__ERROR_CODE__ERROR_RESOURCE_NOT_FOUND,
                            "there is no volume \"%.64s\"%s: each member has its own, such as "
@@ -115,6 +148,8 @@ int volume_find(struct txn *txn, const char *name, const char *cluster, Volume__
     struct search search = {txn, name ? name : "", .cluster = cluster && *cluster ? cluster : NULL};
     int r = search_clusters(&search);
 
+    if (r == 0 && !search.found)
+        r = find_deleted(&search);
     if (r == 0 && search.also_in) {
         *out_problem = problem_new(COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                                    "the clusters \"%.64s\" and \"%.64s\" both have a volume "

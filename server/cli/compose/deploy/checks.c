@@ -97,6 +97,7 @@ static void check_data(struct deploy *deploy)
                          "not need it, remove the volume",
                          volume.key);
     volumes_check_owners(deploy, volumes);
+    volumes_note_deleted(deploy, volumes);
     check_sizes(deploy, volumes);
     foreach_member (secret, deploy->plan->external_secrets)
         if (!call_unless(deploy, "*NotFoundException", SECRETS "DescribeSecret", "{s:s}",

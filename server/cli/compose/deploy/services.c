@@ -273,6 +273,19 @@ static bool is_draining(struct deploy *deploy, const char *name)
     return text_equals(text_at(response, "services.0.status"), "DRAINING");
 }
 
+/* Print what the service waits for, such as a lost worker, unless that is `printed`. Return it. */
+static const char *report_wait(struct deploy *deploy, const char *name, const char *printed)
+{
+    json_auto_t *response = call_send(deploy, CAIS "ListWaits", "*Exception",
+                                      json_pack("{s:s, s:s}", "cluster", CLUSTER, "service", name));
+    const char *text = text_at(response, "waits.0.text");
+
+    if (!text || text_equals(text, printed))
+        return printed;
+    deploy_report(name, text);
+    return pool_format(deploy->project, "%s", text);
+}
+
 void services_remove(struct deploy *deploy, json_t *services)
 {
     const uint64_t start_ms = clock_steady_ms();
@@ -284,9 +297,10 @@ void services_remove(struct deploy *deploy, json_t *services)
     foreach_item (service, services) {
         const char *name = text_at(service, "serviceName");
         const char *awaited = pool_format(deploy->project, "the tasks of %s to stop", name);
+        const char *printed = NULL;
 
         while (is_draining(deploy, name) && deploy_pause(deploy, start_ms, awaited))
-            continue;
+            printed = report_wait(deploy, name, printed);
         deploy_changed(deploy, name, "removed");
         json_object_del(deploy->services, name);
     }

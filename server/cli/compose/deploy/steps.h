@@ -134,3 +134,6 @@ void volumes_place(struct deploy *deploy);
 const json_t *volumes_home(json_t *volumes, const struct plan_service *service);
 
 void volumes_remove(struct deploy *deploy, json_t *names);
+
+/* Warn of each volume that is not among `volumes`, but that can be brought back. */
+void volumes_note_deleted(struct deploy *deploy, json_t *volumes);

@@ -1,6 +1,9 @@
 /* The project's shared volumes. Workers create them, and only `down --volumes` removes them. */
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/cli/compose/deploy/steps.h"
+#include "server/cli/reply.h"
+#include "server/cli/volumes/volume_print.h"
 #include "server/system/clock.h"
 
 json_t *volumes_list(struct deploy *deploy)
@@ -85,27 +88,88 @@ void volumes_place(struct deploy *deploy)
 
 /* ---- removal */
 
-/* A listing shows only some of many copies, so this continues until none is left. */
+/* Return the worker of a copy that is deleted only when that worker returns, or NULL. */
+static const char *absent_remover(const json_t *copy)
+{
+    return text_equals(text_at(copy, "state"), "removing") &&
+                   !text_equals(text_at(copy, "workerState"), "connected")
+               ? copy_worker(copy)
+               : NULL;
+}
+
+/* Order the deletion of the listed copies. Return whether there is something to wait for, which
+ * includes copies that the listing omits. */
+static bool remove_copies(struct deploy *deploy, const json_t *described)
+{
+    const char *name = text_at(described, "name");
+    json_int_t absent_count = 0;
+
+    foreach_item (copy, value_at(described, "copies")) {
+        if (absent_remover(copy))
+            absent_count++;
+        else if (!text_equals(text_at(copy, "state"), "removing"))
+            call(deploy, CAIS "RemoveVolume", "{s:s, s:s, s:s*}", "name", name, "cluster", CLUSTER,
+                 "worker", text_at(copy, "workerId"));
+    }
+    return reply_number(described, "copyCount") > absent_count;
+}
+
+static void remove_volume(struct deploy *deploy, const char *name, uint64_t start_ms)
+{
+    const char *subject = pool_format(deploy->project, "volume %s", name);
+    const char *awaited = pool_format(deploy->project, "the deletion of the %s", subject);
+    const json_t *described;
+    bool existed = false;
+
+    while (remove_copies(deploy, described = array_find(volumes_list(deploy), "name", name)) &&
+           deploy_pause(deploy, start_ms, awaited))
+        existed = true;
+    if (existed)
+        deploy_changed(deploy, subject, "removed");
+    foreach_item (copy, project_failed(deploy->project) ? NULL : value_at(described, "copies"))
+        project_warn(deploy->project, NULL,
+                     "the %s is no longer used, but its data is not deleted yet: the worker %s is "
+                     "not connected, and deletes it when it returns",
+                     subject, absent_remover(copy));
+}
+
 void volumes_remove(struct deploy *deploy, json_t *names)
 {
     const uint64_t start_ms = clock_steady_ms();
 
-    foreach_member (name, names) {
-        const char *subject = pool_format(deploy->project, "volume %s", name.key);
-        const char *awaited = pool_format(deploy->project, "the deletion of the %s", subject);
-        bool existed = false;
+    foreach_member (name, names)
+        remove_volume(deploy, name.key, start_ms);
+}
 
-        for (json_t *copies;
-             json_array_size(copies = value_at(array_find(volumes_list(deploy), "name", name.key),
-                                               "copies")) > 0;) {
-            foreach_item (copy, copies)
-                if (!text_equals(text_at(copy, "state"), "removing"))
-                    call(deploy, CAIS "RemoveVolume", "{s:s, s:s, s:s*}", "name", name.key,
-                         "cluster", CLUSTER, "worker", text_at(copy, "workerId"));
-            deploy_pause(deploy, start_ms, awaited);
-            existed = true;
-        }
-        if (existed)
-            deploy_changed(deploy, subject, "removed");
+/* Return the time of the volume's newest state on any worker, or 0. */
+static double newest_state(const json_t *listed, const char *name)
+{
+    double newest = 0;
+
+    foreach_item (kept, value_at(listed, "states"))
+        foreach_item (time,
+                      text_equals(text_at(kept, "name"), name) ? value_at(kept, "times") : NULL)
+            newest = json_number_value(time) > newest ? json_number_value(time) : newest;
+    return newest;
+}
+
+/* The advice names the time, because the new volume soon has states of its own. It is optional, so
+ * a caller needs no permission for it. */
+void volumes_note_deleted(struct deploy *deploy, json_t *volumes)
+{
+    foreach_member (volume, deploy->plan->named_volumes) {
+        const double at =
+            array_find(volumes, "name", volume.key)
+                ? 0
+                : newest_state(call_unless(deploy, "*Exception", CAIS "ListVolumeStates",
+                                           "{s:s, s:s}", "name", volume.key, "cluster", CLUSTER),
+                               volume.key);
+        scope(text_free) char *time = at > 0 ? state_text(at) : NULL;
+
+        if (time)
+            project_warn(deploy->project, text_at(volume.value, "origin"),
+                         "the volume %s starts empty. To get back the deleted one of that name, "
+                         "run `cais volumes restore %s --to %s`",
+                         volume.key, volume.key, time);
     }
 }
