@@ -434,14 +434,19 @@ TEST(no_kind_of_restore_runs_beside_a_writer_that_may_be_cut_off, .rows = 6)
     ck_assert_done();
 }
 
-TEST(a_restore_fails_if_the_writer_is_cut_off_while_it_stops)
+TEST(a_restore_fails_if_a_writer_is_cut_off_while_it_stops_after_a_reader)
 {
-    has_store(W2, "", GIB, "data");
-    call("RestoreVolume", "{'name':'data','time':9000}");
+    add_service("reader", SHARED("a"), "{'sourceVolume':'a','containerPath':'/a','readOnly':true}",
+                2, W1);
+    add_service("writer", SHARED("a"), MOUNT("a"), 3, W1);
+    has_store(W2, "", GIB, "a");
+    call("RestoreVolume", "{'name':'a','time':9000}");
     ck_assert_done();
-    stop_task(id_of(1), "locked");
+    stop_task(id_of(2), "locked");
+    stop_task(id_of(3), "locked");
     lose_worker(W1);
-    ck_assert_contains(data()->last_job->problem, "may only be cut off");
+    ck_assert_ptr_null(volume_named("a")->job);
+    ck_assert_contains(volume_named("a")->last_job->problem, "may only be cut off");
 }
 
 TEST(a_writer_of_an_earlier_loss_needs_no_confirmation)

@@ -129,19 +129,23 @@ int job_leave_stop(struct apply *a, Volume__Volume *volume)
     return err_up(advance(a, volume, &sites));
 }
 
+typedef int use_visitor(struct apply *a, const State__Task *task, const struct volume_user *use);
+
 /* A writer without a lease that becomes STOPPED on a lost worker may run until that returns. */
-static int note_if_stray(struct apply *a, const Volume__Volume *volume, uint64_t worker_seq,
-                         const struct volume_user *use)
+static int note_if_stray(struct apply *a, const State__Task *task, const struct volume_user *use)
 {
     scope(worker_record_free) State__Worker *worker = NULL;
+    scope(volume_record_free) Volume__Volume *volume = NULL;
     scope(copy_record_free) Volume__Copy *copy = NULL;
     int r;
 
-    if (!use->is_written || use->lease_ms != 0 || apply_is_before(a, LEVEL_ONE_WRITER))
+    if (use->state != STATE__TASK_STATE__TASK_STOPPED || !use->is_written || use->lease_ms != 0)
         return 0;
-    r = table_worker(a->txn, worker_seq, &worker);
+    r = table_worker(a->txn, task->worker_seq, &worker);
     if (r == 0 && worker->silent_ms != 0)
-        r = table_get(a->txn, &volume_copy_table, key_numbers(volume->seq, worker_seq), &copy);
+        r = table_volume_by_name(a->txn, task->cluster_seq, use->volume, &volume);
+    if (volume)
+        r = table_get(a->txn, &volume_copy_table, key_numbers(volume->seq, worker->seq), &copy);
     if (!copy)
         return r < 0 ? err_up(r) : 0;
     copy->stray_ms = worker->silent_ms;
@@ -162,10 +166,9 @@ static int follow_use(struct apply *a, const State__Task *task, const struct vol
         volume->resumes = false;
         r = volume_put(a, volume);
     }
-    if (r != 0 || use->state != STATE__TASK_STATE__TASK_STOPPED)
-        return r < 0 ? err_up(r) : 0;
-    r = note_if_stray(a, volume, task->worker_seq, use);
-    return err_up(r < 0 ? r : job_leave_stop(a, volume));
+    if (r == 0 && use->state == STATE__TASK_STATE__TASK_STOPPED)
+        r = job_leave_stop(a, volume);
+    return r < 0 ? err_up(r) : 0;
 }
 
 static int note_volume(void *context, struct txn *txn, uint64_t volume_seq)
@@ -175,7 +178,7 @@ static int note_volume(void *context, struct txn *txn, uint64_t volume_seq)
     return WALK_STOP;
 }
 
-static int follow_task(struct apply *a, uint64_t task_seq, uint64_t worker_seq)
+static int follow_task(struct apply *a, uint64_t task_seq, uint64_t worker_seq, use_visitor *visit)
 {
     scope(task_record_free) State__Task *task = NULL;
     scope(task_status_record_free) State__TaskStatus *status = NULL;
@@ -191,21 +194,31 @@ static int follow_task(struct apply *a, uint64_t task_seq, uint64_t worker_seq)
     if (r == 0)
         r = volume_users_of_task(a->txn, task, status, &uses);
     for (size_t i = 0; i < uses.count && r == 0; i++)
-        r = follow_use(a, task, &uses.items[i]);
+        r = visit(a, task, &uses.items[i]);
     return r < 0 ? err_up(r) : 0;
 }
 
+static int follow_tasks(struct apply *a, use_visitor *visit)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < a->changes.count && r == 0; i++) {
+        const struct change *change = &a->changes.items[i]; /* follow_task() may move it. */
+
+        if (change->kind == CHANGE_TASK && (change->task.state == STATE__TASK_STATE__TASK_RUNNING ||
+                                            change->task.state == STATE__TASK_STATE__TASK_STOPPED))
+            r = follow_task(a, change->seq, change->task.worker_seq, visit);
+    }
+    return err_up(r);
+}
+
+/* One command may give up several tasks, so all strays are noted before any job advances. */
 int jobs_follow_tasks(struct apply *a)
 {
     size_t copies = 0;
     int r = txn_count(a->txn, TABLE_VOLUME_OF_WORKER, &copies);
 
-    for (size_t i = 0; copies > 0 && i < a->changes.count && r == 0; i++) {
-        const struct change *change = &a->changes.items[i]; /* follow_task() may move it. */
-
-        if (change->kind == CHANGE_TASK && (change->task.state == STATE__TASK_STATE__TASK_RUNNING ||
-                                            change->task.state == STATE__TASK_STATE__TASK_STOPPED))
-            r = follow_task(a, change->seq, change->task.worker_seq);
-    }
-    return err_up(r);
+    if (r == 0 && copies > 0 && !apply_is_before(a, LEVEL_ONE_WRITER))
+        r = follow_tasks(a, note_if_stray);
+    return err_up(r == 0 && copies > 0 ? follow_tasks(a, follow_use) : r);
 }
