@@ -9,6 +9,8 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/manager/components/lifecycle.h"
+#include "server/manager/features/backups/backup_target.h"
+#include "server/system/rclone.h"
 
 /* Return the index after the group that starts at `first`. */
 static size_t group_end(size_t first)
@@ -104,6 +106,15 @@ static bool changes_group(const Operator__UpdateSettingsRequest *request, size_t
     return false;
 }
 
+/* A stored remote is not checked like this, because each use of it is. Its copies then resume as
+ * soon as its configuration is fixed. */
+static char *check_backup_remote(const struct backup_options *backup)
+{
+    return backup->copy && backup_target_is_remote(backup->copy)
+               ? rclone_check_host_keys(backup->copy, backup->rclone_config, NULL)
+               : NULL;
+}
+
 char *settings_check_update(const struct manager_options *flags, Operator__StoredSettings *stored,
                             const Operator__UpdateSettingsRequest *request)
 {
@@ -113,7 +124,11 @@ char *settings_check_update(const struct manager_options *flags, Operator__Store
     for (size_t first = 0; first < setting_count; first = group_end(first)) {
         scope(text_free) char *error = resolve_group(flags, stored, first, &options);
 
-        if (error && changes_group(request, first))
+        if (!changes_group(request, first))
+            continue;
+        if (!error && text_equals(setting_catalog[first].name, "backup-copy"))
+            error = check_backup_remote(&options.backup);
+        if (error)
             return steal(error);
     }
     return NULL;

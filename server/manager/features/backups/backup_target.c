@@ -7,6 +7,7 @@
 #include "server/base/text.h"
 #include "server/base/url.h"
 #include "server/system/program.h"
+#include "server/system/rclone.h"
 
 enum step {
     STEP_COPY,
@@ -125,7 +126,7 @@ static char *run(const struct backup_target *target, enum step step, const char 
                               .should_continue = should_continue,
                               .context = (void *)(uintptr_t)target};
     char *problem = NULL;
-    int r;
+    int r = 0;
 
     if (!*step_args)
         return NULL;
@@ -136,7 +137,10 @@ static char *run(const struct backup_target *target, enum step step, const char 
     add_args(&arg_list, step_args);
     add_args(&arg_list, (const char *const[]){path, other_path, NULL});
     program.environment = environment = environment_new();
-    r = program_run(&program, output, &problem);
+    if (is_remote)
+        problem = rclone_check_host_keys(target->place, target->rclone_config, environment);
+    if (!problem)
+        r = program_run(&program, output, &problem);
     free(environment);
     return r < 0 ? mem_format("%s: %s", arg_list.argv[0], strerror(-r)) : problem;
 }

@@ -36,7 +36,8 @@ static const char *const allowed_prefixes[] = {
 
 static const char *const inherited[] = {
     "PATH",        "HOME",     "SSH_AUTH_SOCK", "SSL_CERT_FILE", "SSL_CERT_DIR", "HTTP_PROXY",
-    "HTTPS_PROXY", "NO_PROXY", "http_proxy",    "https_proxy",   "no_proxy",     NULL};
+    "HTTPS_PROXY", "NO_PROXY", "http_proxy",    "https_proxy",   "no_proxy",     "RCLONE_CA_CERT",
+    NULL};
 
 void environment_add(struct environment *environment, const char *name, const char *value)
 {

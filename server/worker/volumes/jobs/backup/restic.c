@@ -15,7 +15,10 @@
 #include "server/system/clock.h"
 #include "server/system/procfs.h"
 #include "server/system/program.h"
+#include "server/system/rclone.h"
 #include "server/worker/volumes/jobs/steps.h"
+
+#define RCLONE_PREFIX "rclone:"
 
 enum {
     EXIT_INCOMPLETE = 3,
@@ -62,6 +65,10 @@ char *restic_init_at(struct restic *restic, const struct step *step, const char 
         environment_init(&restic->environment, repository, order->secret_value, step->job_path);
     if (*order->rclone_config)
         environment_add(&restic->environment, "RCLONE_CONFIG", order->rclone_config);
+    if (!problem && text_starts_with(repository, RCLONE_PREFIX))
+        problem = steps_require("rclone")
+                      ?: rclone_check_host_keys(repository + strlen(RCLONE_PREFIX), NULL,
+                                                (const char *const *)restic->environment.variables);
     return problem;
 }
 
