@@ -4,11 +4,13 @@ import fcntl
 import itertools
 import os
 import random
+import shutil
 import struct
 import subprocess
 
 import pytest
 
+import advice
 import compose
 import container_images
 import harness
@@ -204,6 +206,24 @@ def test_a_volume_in_the_pool_is_backed_up_and_restored(lab, pooled, tmp_path):
     volume.run("restore", "--replace")
     assert contents(path_of(volume)) == expected
     wait_until_only_on(volume, POOL)
+
+
+@pytest.mark.slow
+def test_restoring_all_data_replaces_only_what_the_pool_has_lost(lab, image, tmp_path):
+    volume, terminal = Volume(lab, "gone", image), advice.Terminal(lab.directory)
+    fill(volume.create())
+    volume.run("move", "--to-pool")
+    volume.run("backup", "--repository", tmp_path / "repository", "--secret", secret(lab, "gone", PASSWORD), "--create-repository")
+    expected = contents(path_of(volume))
+    (path_of(volume) / "newer").touch()
+    assert "gone is still in the pool" in terminal.cais("restore data", succeeds=True)
+    assert (path_of(volume) / "newer").exists()
+
+    shutil.rmtree(path_of(volume).parents[1])
+    volume.run("backup", succeeds=False)
+    assert "gone is restored" in terminal.cais("restore data", succeeds=True)
+    assert contents(path_of(volume)) == expected
+    volume.run("remove", "--yes")
 
 
 @pytest.mark.slow

@@ -38,6 +38,9 @@ int job_fail(struct apply *a, Volume__Volume *volume, const struct sites *sites,
 /* Record a finished backup. */
 int job_finish_backup(struct apply *a, Volume__Volume *volume);
 
+/* End a restore that has written nothing, because the volume is not missing. */
+int job_end_unneeded(struct apply *a, Volume__Volume *volume);
+
 /* Make the target's copy the volume, and all other copies unusable. */
 int job_switch(struct apply *a, Volume__Volume *volume, const struct sites *sites,
                uint64_t size_bytes);

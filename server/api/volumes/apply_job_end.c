@@ -86,6 +86,11 @@ int job_finish_backup(struct apply *a, Volume__Volume *volume)
     return err_up(end_with_success(a, volume));
 }
 
+int job_end_unneeded(struct apply *a, Volume__Volume *volume)
+{
+    return err_up(end_job(a, volume));
+}
+
 /* Only a move's source is known to have nothing that the target lacks. A missing copy is superseded
  * too, because its disk may come back. */
 static int supersede(struct apply *a, const Volume__Job *job, const struct site *site)

@@ -56,6 +56,9 @@ static const char *problem_of(const Volume__Job *job, const Volume__StepResult *
         return "it reported no snapshot";
     if (job->from_state && (result->state_ms == 0 || result->state_ms > INT64_MAX))
         return "it reported no valid state";
+    if (job->if_missing && job->step == VOLUME__STEP__STEP_COPY && *result->snapshot &&
+        !result->was_missing)
+        return "its agent cannot check whether the pool has the volume: upgrade it";
     return NULL;
 }
 
@@ -68,6 +71,8 @@ static int complete_step(struct apply *a, Volume__Volume *volume, const struct s
         job->state_ms = result->state_ms;
     if (job->step == VOLUME__STEP__STEP_INSTALL)
         return err_up(job_switch(a, volume, sites, result->size_bytes));
+    if (job->if_missing && !result->was_missing)
+        return err_up(job_end_unneeded(a, volume));
     if (job->step == VOLUME__STEP__STEP_LISTEN)
         job->port = result->port;
     if (job->kind != VOLUME__JOB_KIND__JOB_MOVE && *result->snapshot)

@@ -73,6 +73,8 @@ int volume_job_render(struct txn *txn, const Volume__Job *job, Operator__VolumeJ
     SET_TIME(shown, snapshot_at, job->snapshot_ms);
     if (job->from_state)
         SET(shown, from_state, true);
+    if (job->if_missing && job->ended_ms && !*job->problem && job->step == VOLUME__STEP__STEP_COPY)
+        SET(shown, left_alone, true);
     SET_TIME(shown, state_at, job->state_ms);
     shown->aside_name = *job->aside_name ? mem_string(job->aside_name) : NULL;
     *out = shown;

@@ -104,6 +104,8 @@ char *job_volume_obstacle(const Volume__Job *job, const struct sites *sites)
 {
     char *obstacle = NULL;
 
+    if (job->if_missing) /* It stops no task unless the volume is gone. */
+        return job->step == VOLUME__STEP__STEP_COPY ? NULL : user_obstacle(job, sites);
     if (job->kind != VOLUME__JOB_KIND__JOB_RESTORE)
         obstacle = job->from_pool ? pool_source_obstacle(job, sites) : source_obstacle(job, sites);
     else if (!job->replaces)

@@ -314,6 +314,7 @@ int job_draft_restore(struct txn *txn, const Operator__RestoreVolumeRequest *req
     out->job->replaces = request->replace;
     out->job->needs_fence =
         !request->gone && settings && !settings_are_before(settings, LEVEL_ONE_WRITER);
+    out->job->if_missing = request->if_missing && out->job->from_pool;
     out->job->sets_plan = !out->volume->backup_plan;
     out->job->snapshot = mem_string(request->snapshot ? request->snapshot : "");
     r = add_plan(txn, out, request->plan);

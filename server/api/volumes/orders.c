@@ -88,7 +88,7 @@ static int add_order(void *context, struct txn *txn, uint64_t volume_seq)
     order->step = volume->job->step;
     order->volume = mem_string(volume->name);
     order->is_source = volume->job->source_seq == listing->worker_seq;
-    if (volume_is_pooled(volume) && order->is_source)
+    if (volume_is_pooled(volume) && (order->is_source || volume->job->if_missing))
         order->source_pool_id = mem_string(volume->pool_id);
     order->target_pool_id = mem_string(volume->job->pool_id);
     r = order->is_source ? 0 : read_in_place(txn, volume, order);

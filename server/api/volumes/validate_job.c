@@ -66,6 +66,8 @@ static void check_origin(struct check *check, const void *message)
                         "automatic continues from the standby copy: omit time, snapshot and plan.");
     if (request->alone && !request->has_time)
         check_parameter(check, "alone requires a time.");
+    if (request->if_missing && (request->has_time || request->replace || request->worker))
+        check_parameter(check, "ifMissing cannot be combined with time, replace or worker.");
 }
 
 static const struct field_rule plan_rules[] = {

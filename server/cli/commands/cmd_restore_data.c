@@ -1,6 +1,6 @@
 /*
- * `cais restore data`: restores the volumes and DB instances whose workers were all removed. It
- * replaces no data that still exists, so it can be repeated.
+ * `cais restore data`: restores the volumes and DB instances whose workers were all removed, and
+ * the volumes that the pool has lost. It replaces no data that still exists, so it can be repeated.
  */
 #include <poll.h>
 #include <stdio.h>
@@ -105,14 +105,29 @@ static bool await_databases(const char *program, const struct operate *operate, 
 
 /* ---- volumes */
 
-static bool is_lost_volume(const json_t *volume)
+static bool has_only_removed_copies(const json_t *volume)
 {
     const json_t *copies = json_object_get(volume, "copies");
 
     for (size_t i = 0; i < json_array_size(copies); i++)
         if (!reply_has_text(json_array_get(copies, i), "workerState", "removed"))
             return false;
-    return json_array_size(copies) > 0 && !json_object_get(volume, "job");
+    return json_array_size(copies) > 0;
+}
+
+/* Return the volume's copy in the pool, if that has had data, or NULL. */
+static const json_t *copy_in_pool(const json_t *volume)
+{
+    const json_t *copy = json_array_get(json_object_get(volume, "copies"), 0);
+
+    return reply_text(copy, "poolDirectory") && reply_has_text(copy, "state", "present") ? copy
+                                                                                         : NULL;
+}
+
+static bool may_be_lost(const json_t *volume)
+{
+    return copy_in_pool(volume) || has_only_removed_copies(volume) ||
+           reply_has_text(json_object_get(volume, "job"), "kind", "restore");
 }
 
 /* An instance's message about its engine ends with the name of its service. */
@@ -131,14 +146,67 @@ static bool is_of_database(const json_t *volume, const json_t *databases)
     return false;
 }
 
-/* The managers cannot see whether the pool still has a volume's files. */
-static void note_if_pooled(const struct volume_ref *ref, const json_t *volume)
+static bool has_no_job(void *context, const json_t *volume)
+{
+    (void)context;
+    return !json_object_get(volume, "job");
+}
+
+static bool run_restore(const struct volume_ref *ref, bool is_pooled)
+{
+    json_t *request = volume_request(ref, NULL);
+    json_auto_t *outcome = NULL;
+    enum job_result result;
+
+    if (is_pooled)
+        json_object_set_new(request, "ifMissing", json_true());
+    result = volume_job_run(ref, "RestoreVolume", request, &outcome);
+    if (result == JOB_ABANDONED)
+        exit(EXIT_FAILED);
+    return result == JOB_SUCCEEDED;
+}
+
+/* Only a worker can see whether the pool still has a volume's files, so the job decides that. */
+static bool restore_in_pool(const struct volume_ref *ref, const json_t *volume)
 {
     scope(text_free) char *command = volume_command(ref, "restore");
 
-    if (reply_text(json_array_get(json_object_get(volume, "copies"), 0), "poolDirectory"))
-        fprintf(stderr, "The volume %s is in the pool. If that was lost too, run `%s --replace`.\n",
-                ref->name, command);
+    if (!json_object_get(volume, "backupPlan")) {
+        fprintf(stderr, "The volume %s has no backups, so it is lost if the pool was.\n",
+                ref->name);
+        return true;
+    }
+    if (!reply_has_text(copy_in_pool(volume), "workerState", "no-pool"))
+        return run_restore(ref, true);
+    cli_failed(
+        ref->program,
+        "the volume %s is in the pool, which no connected worker has: give the workers the "
+        "old pool or an empty one (docs/guides/replicated-pool.md), and repeat this command. "
+        "To give up the pool's copy and use a worker's disk, run `%s WORKER --replace`",
+        ref->name, command);
+    return false;
+}
+
+/* Its job may be a backup that is about to fail, or the restore of an earlier run. */
+static bool restore_volume(const struct volume_ref *ref, const json_t *listed)
+{
+    json_auto_t *volume = NULL;
+
+    if (!has_no_job(NULL, listed)) {
+        printf("%s: waiting for its %s\n", ref->name,
+               reply_text(json_object_get(listed, "job"), "kind") ?: "job");
+        fflush(stdout);
+    }
+    if (volume_watch(ref, has_no_job, NULL, &volume) != WATCH_DONE)
+        exit(EXIT_FAILED);
+    if (copy_in_pool(volume))
+        return restore_in_pool(ref, volume);
+    if (!has_only_removed_copies(volume))
+        return true;
+    if (json_object_get(volume, "backupPlan"))
+        return run_restore(ref, false);
+    cli_failed(ref->program, "the volume %s is lost, and has no backups", ref->name);
+    return false;
 }
 
 static bool restore_volumes(const char *program, const struct operate *operate,
@@ -151,19 +219,9 @@ static bool restore_volumes(const char *program, const struct operate *operate,
         const json_t *volume = json_array_get(volumes, i);
         const struct volume_ref ref = {program, operate, reply_text(volume, "name"),
                                        reply_text(volume, "cluster")};
-        json_auto_t *outcome = NULL;
-        enum job_result result = JOB_FAILED;
 
-        note_if_pooled(&ref, volume);
-        if (!is_lost_volume(volume) || is_of_database(volume, databases))
-            continue;
-        if (json_object_get(volume, "backupPlan"))
-            result = volume_job_run(&ref, "RestoreVolume", volume_request(&ref, NULL), &outcome);
-        else
-            cli_failed(program, "the volume %s is lost, and has no backups", ref.name);
-        if (result == JOB_ABANDONED)
-            exit(EXIT_FAILED);
-        is_done &= result == JOB_SUCCEEDED;
+        if (may_be_lost(volume) && !is_of_database(volume, databases))
+            is_done &= restore_volume(&ref, volume);
     }
     return is_done;
 }
@@ -175,9 +233,9 @@ int restore_data_main(int argc, char **argv)
     bool is_done;
 
     operate_parse(argc, argv, 0, NULL,
-                  "Restore each volume and DB instance whose workers were all removed from its "
-                  "newest backup, under the same name. Data that still exists is left alone, so "
-                  "the command can be repeated.",
+                  "Restore each volume and DB instance whose workers were all removed, and "
+                  "each volume that the pool has lost, from its newest backup and under the same "
+                  "name. Data that still exists is left alone, so the command can be repeated.",
                   &operate);
     databases = list_databases(argv[0], &operate);
     is_done = databases && start_databases(argv[0], &operate, databases, started);

@@ -73,6 +73,8 @@ static void print_success(const struct follower *follower, const json_t *job)
     else if (text_equals(follower->kind, "backup"))
         printf("%s is backed up%s%s.\n", name, snapshot ? " as snapshot " : "",
                snapshot ? snapshot : "");
+    else if (json_object_get(job, "leftAlone"))
+        printf("%s is still in the pool, and is left alone.\n", name);
     else if (json_object_get(job, "fromState"))
         print_state(name, job);
     else
@@ -127,7 +129,8 @@ static enum job_result report_end(const struct follower *follower, const json_t 
                    problem);
     if (succeeded && !volume->operate->json) {
         print_success(follower, job);
-        if (text_equals(follower->kind, "restore") && !json_object_get(job, "fromState"))
+        if (text_equals(follower->kind, "restore") && !json_object_get(job, "fromState") &&
+            !json_object_get(job, "leftAlone"))
             print_snapshot_age(job, described);
         if (reply_text(job, "asideName"))
             printf("The old copy that was there is now the volume %s. It may have writes that are "

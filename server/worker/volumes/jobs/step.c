@@ -63,6 +63,7 @@ void step_report(const Volume__StepResult *result)
     sent.mark = mark;
     sent.label = label;
     sent.state_ms = result->state_ms;
+    sent.was_missing = result->was_missing;
     sent.port = result->port;
     sent.size_bytes = result->size_bytes;
     (void)send(AGENT_FD, message, volume__step_result__pack(&sent, message), MSG_NOSIGNAL);

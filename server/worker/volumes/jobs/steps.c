@@ -1,8 +1,11 @@
 #include "server/worker/volumes/jobs/steps.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 
 #include "server/base/mem.h"
 #include "server/system/log.h"
@@ -41,6 +44,19 @@ static char *install(const struct step *step, Volume__StepResult *result)
                                    : incoming_install(step, &result->size_bytes);
 }
 
+/* Restore a volume unless the pool has it. Only ENOENT shows that it is gone. */
+static char *restore_if_missing(const struct step *step, Volume__StepResult *result)
+{
+    struct stat status;
+
+    if (lstat(step->source_path, &status) == 0)
+        return NULL;
+    if (errno != ENOENT)
+        return mem_format("cannot check %s: %s", step->source_path, strerror(errno));
+    result->was_missing = true;
+    return volume_backup_restore(step, &result->snapshot, &result->snapshot_ms);
+}
+
 static char *perform(const struct step *step, Volume__StepResult *result)
 {
     const Volume__Order *order = step->order;
@@ -57,6 +73,8 @@ static char *perform(const struct step *step, Volume__StepResult *result)
         return volume_backup_save(step, &result->snapshot);
     if (order->plan && order->plan->archive)
         return order->is_source ? archive_save(step, &result->mark) : archive_restore(step, result);
+    if (efs_id_is_pooled(order->source_pool_id))
+        return restore_if_missing(step, result);
     return volume_backup_restore(step, &result->snapshot, &result->snapshot_ms);
 }
 
