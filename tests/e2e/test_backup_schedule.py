@@ -7,12 +7,12 @@ import re
 import shutil
 import signal
 import stat
-import subprocess
 
 import pytest
 
 import harness
 import managers
+import sftp
 from harness import exposed, wait_until
 
 pytestmark = pytest.mark.skipif(not shutil.which("rclone"), reason="no rclone: deploy/install-deps")
@@ -28,25 +28,9 @@ def cluster(tmp_path):
 @pytest.fixture
 def server(tmp_path):
     """An SFTP server for tmp_path/far, which is the remote `far` in tmp_path/rclone.conf."""
-    port = harness.free_port() + 9
-    for key in ("host", "client"):
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", tmp_path / key], check=True)
-    (tmp_path / "known_hosts").write_text(f"[127.0.0.1]:{port} {(tmp_path / 'host.pub').read_text()}")
-    (tmp_path / "rclone.conf").write_text(
-        f"[far]\ntype = sftp\nhost = 127.0.0.1\nport = {port}\nuser = cais\nkey_file = {tmp_path}/client\n"
-        f"known_hosts_file = {tmp_path}/known_hosts\nshell_type = none\n")
     (tmp_path / "far" / "our backups").mkdir(parents=True)
-    with open(tmp_path / "sftp.log", "wb") as log:
-        child = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "rclone", "serve", "sftp", tmp_path / "far", "--addr", f"127.0.0.1:{port}", "--config", "",
-             "--key", tmp_path / "host", "--authorized-keys", tmp_path / "client.pub", "--dir-cache-time", "0s"],
-            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-    try:
-        wait_until("it listens", lambda: "listening on" in (tmp_path / "sftp.log").read_text())
+    with sftp.server(tmp_path / "far", tmp_path, "far", "127.0.0.1", harness.free_port() + 9) as child:
         yield child
-    finally:
-        child.kill()
-        child.wait(harness.HANG_S)
 
 
 def listed(cluster, name):
@@ -162,7 +146,7 @@ def test_a_cluster_goes_on_from_the_copy_of_a_server_that_has_hung(cluster, serv
     cluster.leader()
     cluster.client("m1").create_cluster(clusterName="a-name-that-nobody-may-read")
     failure = wait_until("it is told", lambda: listed(cluster, "m1").get("copyFailure"))
-    assert failure["reason"] == "rclone: timed out after 1000 ms" and failure["manager"] == "m1"
+    assert failure["reason"].endswith("rclone: timed out after 1000 ms") and failure["manager"] == "m1"
     wait_until("backups go on", lambda: len(made_by(cluster, "m1")) > 1)
     cluster.stop("m1")
 
@@ -183,6 +167,45 @@ def test_a_cluster_goes_on_from_the_copy_of_a_server_that_has_hung(cluster, serv
     assert copied["enciphered"] and hashlib.sha256(fetched.read_bytes()).hexdigest() == copied["sha256"]
     assert b"nobody-may-read" not in fetched.read_bytes()
     assert restored(cluster, fetched, "m2", "--disk-key", key) == {"a-name-that-nobody-may-read"}
+
+
+def test_an_sftp_server_gets_copies_only_while_its_host_key_is_checked(cluster, server, tmp_path):
+    config, far = tmp_path / "rclone.conf", tmp_path / "far" / "our backups"
+    checked, settings = config.read_text(), ("settings", "set", "backup-copy=far:our backups", f"backup-rclone-config={config}")
+    cluster.bootstrap("m1", "a")
+    cluster.leader()
+    cluster.run_cais("m1", "recovery-key", tmp_path / "recovery.key")
+    config.write_text(sftp.without_known_hosts(checked))
+    done = harness.Lab.run_cais(*settings, "--dir", tmp_path / "m1")
+    assert done.returncode != 0 and "add `known_hosts_file = " in done.stderr, done.stderr
+
+    config.write_text(checked)
+    cluster.run_cais("m1", *settings)
+    config.write_text(sftp.without_known_hosts(checked))
+    cluster.run_cais("m1", "settings", "set", "backup-schedule=1s")
+    wait_until("a copy is refused", lambda: "would trust any server" in listed(cluster, "m1").get("copyFailure", {}).get("reason", ""))
+    config.write_text(checked)
+    wait_until("a backup is copied", lambda: list(far.glob("*-m1.backup")))
+
+
+@pytest.mark.slow
+def test_a_change_goes_off_site_before_the_next_backup(cluster, tmp_path):
+    far, key = tmp_path / "far", tmp_path / "recovery.key"
+    cluster.bootstrap("m1", "a", "--backup-schedule", "cron(0 0 1 1 ? 2199)")
+    cluster.leader()
+    cluster.run_cais("m1", "recovery-key", key)
+    cluster.run_cais("m1", "settings", "set", f"backup-copy={far}")
+    wait_until("the place is missing", lambda: "recent changes: cp: " in listed(cluster, "m1").get("copyFailure", {}).get("reason", ""))
+    far.mkdir()
+    wait_until("the failure has ended", lambda: listed(cluster, "m1").keys() & {"schedule", "copyFailure"} == {"schedule"})
+    (first,) = far.iterdir()
+
+    cluster.client("m1").create_cluster(clusterName="this-morning")
+    (second,) = wait_until("the change is copied", lambda: set(far.glob("*.backup")) - {first})
+    wait_until("the manager has deleted its own file", lambda: not files(tmp_path / "m1/backups"))
+    cluster.stop("m1")
+    assert b"this-morning" not in second.read_bytes()
+    assert restored(cluster, second, "m2", "--disk-key", key) == {"this-morning"}
 
 
 def test_unusable_backup_settings_are_reported(cluster, tmp_path):

@@ -25,7 +25,7 @@ static struct env *env;
 static atomic_bool is_closing;
 static char local_dir[64], remote_dir[128];
 static struct backup_directory directory = {local_dir, "c1", "m1", &is_closing};
-static struct backup_target target = {remote_dir, NULL, "c1", 20000, &is_closing};
+static struct backup_target target = {remote_dir, NULL, "c1", 20000, &is_closing, NULL};
 
 static void open_all(void)
 {

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "server/base/text.h"
 #include "server/base/utf8.h"
 #include "server/consensus/core/visibility.h"
 #include "server/manager/core_loop.h"
@@ -92,6 +93,22 @@ static void report_failure_to_core(struct backup_job *job, char *problem)
     report.what_case = job->failure;
     report.failed = problem; /* `copy_failed` shares this field of the union. */
     call(job, &report);
+}
+
+/* A list of the copies that are known changes nothing else. */
+void backup_job_clear_copy_failure(struct backup_job *job, const State__Backups *known,
+                                   const char *prefix, const char *place)
+{
+    struct name_list copies = {0};
+
+    if (!known->copy_failure || !text_starts_with(known->copy_failure->reason, prefix))
+        return;
+    copies.names = mem_new_array(char *, known->n_backups + 1);
+    for (size_t i = 0; i < known->n_backups; i++)
+        if (text_equals(known->backups[i]->copy, place))
+            copies.names[copies.count++] = known->backups[i]->name;
+    backup_job_report_files(job, COMMAND__REPORT_BACKUP__WHAT_COPIES, place, &copies);
+    free(copies.names);
 }
 
 /* ---- the controller */

@@ -34,5 +34,9 @@ bool backup_job_offer_key(struct backup_job *job, char *recovery_key);
 bool backup_job_report_files(struct backup_job *job, Command__ReportBackup__WhatCase what,
                              const char *place, const struct name_list *files);
 
+/* Clear the recorded failure of a copy to `place`, if its reason starts with `prefix`. */
+void backup_job_clear_copy_failure(struct backup_job *job, const State__Backups *known,
+                                   const char *prefix, const char *place);
+
 /* Read the backup records from this manager's tables. Thread-safe. The caller frees *out. */
 int backups_read(struct env *env, State__Backups **out);

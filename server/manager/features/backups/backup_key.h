@@ -20,6 +20,12 @@ struct backup_key {
 /* `disk_key` is NULL unless an operator's key encrypts this manager's disk. *out borrows it. */
 int backup_key_choose(struct env *env, const struct disk_key *disk_key, struct backup_key *out);
 
+/* The same for a backup that a manager takes by itself. `file` is the setting backup-key, and may
+ * be NULL. It is read each time, so that the operator can change the key. Returns NULL, or an error
+ * message that the caller frees. */
+char *backup_key_scheduled(const char *file, struct env *env, const struct disk_key *disk_key,
+                           struct backup_key *out);
+
 /* Use an operator's secret instead. */
 void backup_key_set(struct backup_key *key, struct bytes secret);
 

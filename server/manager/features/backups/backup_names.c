@@ -8,7 +8,7 @@
 #include "server/base/mem.h"
 #include "server/base/text.h"
 
-#define TIME_FORM "00000000T000000Z-"
+#define TIME_FORM "00000000T000000Z"
 
 /* A manager's name may be too long for a file name. */
 enum { MANAGER_CHARS = 64 };
@@ -20,7 +20,8 @@ char *backup_name(const char *cluster, const char *manager, uint64_t made_ms)
     struct tm utc;
 
     strftime(time, sizeof time, "%Y%m%dT%H%M%SZ", gmtime_r(&made_s, &utc));
-    return mem_format("cais-%s-%s-%.*s.backup", cluster, time, MANAGER_CHARS, manager);
+    return mem_format("cais-%s-%s%s%.*s.backup", cluster, time, *manager ? "-" : "", MANAGER_CHARS,
+                      manager);
 }
 
 uint64_t backup_name_time_ms(const char *cluster, const char *name)
@@ -52,9 +53,13 @@ static bool skip_time(const char **at)
 
 static bool skip_manager(const char **at, const char *manager)
 {
-    const char *name = *at;
+    const char *name = *at + 1;
     size_t len = 0;
 
+    if (text_equals(manager, BACKUP_INTERIM))
+        return true;
+    if (!skip_text(at, "-"))
+        return false;
     while (isalnum((unsigned char)name[len]) || name[len] == '-' || name[len] == '_')
         len++;
     *at += len;

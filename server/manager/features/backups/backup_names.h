@@ -4,7 +4,8 @@
  *     cais-CLUSTER-20261226T120000Z-MANAGER.backup
  *
  * CLUSTER is the cluster's id, and the time is the backup's start in UTC. A file has the suffix
- * ".part" until it is verified. Files with any other name belong to someone else.
+ * ".part" until it is verified. An interim copy (interim_copy.h) lacks "-MANAGER", and so sorts
+ * after the others of its second. Files with any other name belong to someone else.
  */
 #pragma once
 
@@ -12,7 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define BACKUP_DRAFT ".part"
+#define BACKUP_DRAFT   ".part"
+#define BACKUP_INTERIM "" /* In place of a manager's name. */
 
 /* The caller frees the result. */
 char *backup_name(const char *cluster, const char *manager, uint64_t made_ms);
@@ -31,7 +33,7 @@ void name_list_drop(struct name_list *list, size_t index);
 /* This cluster's backup files in a directory. Set the first two fields and zero the rest. */
 struct backup_names {
     const char *cluster;
-    const char *manager; /* NULL matches all managers. */
+    const char *manager; /* NULL matches all managers, but not BACKUP_INTERIM. */
     struct name_list complete, drafts;
 };
 

@@ -234,7 +234,7 @@ static char *list(const struct backup_target *target, struct backup_names *out)
     char *problem = backup_target_list(target, &output);
     scope(text_free) char *lines = mem_string(buffer_text(&output));
 
-    *out = (struct backup_names){.cluster = target->cluster};
+    *out = (struct backup_names){.cluster = target->cluster, .manager = target->manager};
     for (char *rest = lines; !problem && rest;)
         backup_names_add(out, strsep(&rest, "\n"));
     return problem;

@@ -22,6 +22,7 @@ struct backup_target {
     const char *cluster;
     uint64_t timeout_ms;           /* Per step. */
     const atomic_bool *is_closing; /* Once this is set, the running step is killed. */
+    const char *manager;           /* Whose backups are pruned, as in struct backup_names. */
 };
 
 /* Return NULL if `place` is a valid target, or else a static error message. */

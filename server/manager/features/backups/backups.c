@@ -16,6 +16,7 @@
 #include "server/manager/features/backups/backup_job.h"
 #include "server/manager/features/backups/backup_key.h"
 #include "server/manager/features/backups/backup_target.h"
+#include "server/manager/features/backups/interim_copy.h"
 #include "server/manager/features/prometheus/exposition.h"
 #include "server/system/disk_secret.h"
 #include "server/system/log.h"
@@ -37,6 +38,7 @@ struct backups {
     _Atomic uint64_t started_ms; /* A cluster's first backup is due after this time. */
     /* Creation time of the backup that is being copied; 0 if there is none. */
     _Atomic uint64_t copying_ms;
+    struct interim_copy interim; /* Used only by `copier`. */
 
     /* Used only by `maker`. */
     /* A backup that is written but not yet accepted or rejected, or NULL. */
@@ -140,22 +142,6 @@ static char *resolve_pending(struct backups *backups, const State__Backups *know
     return problem;
 }
 
-/* Read the key file into *out; does nothing if none is configured. The file is read for each
- * backup, so that the operator can change the key at any time. */
-static char *read_key(const struct backup_options *options, struct backup_key *out)
-{
-    scope(disk_secret_fini) struct buffer secret = {0};
-    scope(text_free) char *problem = NULL;
-
-    if (!options->key)
-        return NULL;
-    problem = disk_secret_read(options->key, NULL, &secret);
-    if (problem)
-        return mem_format("--backup-key: %s", problem);
-    backup_key_set(out, buffer_bytes(&secret));
-    return NULL;
-}
-
 static bool create_recovery_key(struct backups *backups)
 {
     char key[GENERATED_SECRET_CHARS + 1];
@@ -169,15 +155,12 @@ static bool create_recovery_key(struct backups *backups)
 static char *choose_key(struct backups *backups, struct backup_key *out)
 {
     const struct backups_config *config = &backups->config;
-    int r;
+    char *problem = backup_key_scheduled(config->options->key, config->env, config->disk_key, out);
 
-    if (config->options->key)
-        return read_key(config->options, out);
-    r = backup_key_choose(config->env, config->disk_key, out);
-    if (r == 0 && out->is_recovery_key && !out->kek && create_recovery_key(backups))
-        r = backup_key_choose(config->env, config->disk_key, out);
-    if (r < 0)
-        return mem_format("cannot read the state: %s", strerror(-r));
+    if (!problem && out->is_recovery_key && !out->kek && create_recovery_key(backups))
+        problem = backup_key_scheduled(NULL, config->env, config->disk_key, out);
+    if (problem)
+        return problem;
     return out->is_recovery_key && !out->kek ? mem_string("cannot create the recovery key") : NULL;
 }
 
@@ -375,7 +358,7 @@ static char *copier_step(struct backup_job *job, const State__Backups *known)
 
     if (!newest || strcmp(newest->manager, job->manager) != 0 || !*newest->directory ||
         strcmp(newest->copy, backups->plan.copy) == 0)
-        return NULL;
+        return interim_copy_step(&backups->interim, job, known);
     if (newest->uses_recovery_key && !known->is_key_exported)
         return refuse_unexported(known);
     if (awaits_new_backup(backups, known))
@@ -417,7 +400,7 @@ static char *check_prerequisites(const struct backups_config *config)
     if (options->rclone_config && access(options->rclone_config, R_OK) < 0)
         return mem_format("--backup-rclone-config: %s: %s", options->rclone_config,
                           strerror(errno));
-    return read_key(options, &key);
+    return options->key ? backup_key_scheduled(options->key, NULL, NULL, &key) : NULL;
 }
 
 /* Warn early: the first backup may be half a day away, and this manager may not lead for months. */
@@ -452,9 +435,13 @@ static void add_copier(struct backups *backups)
     const struct backups_config *config = &backups->config;
     const struct backup_options *options = config->options;
 
-    backups->target = (struct backup_target){options->copy, options->rclone_config, config->cluster,
-                                             (uint64_t)options->copy_timeout_s * 1000,
-                                             &backups->copier.controller.is_stopping};
+    backups->target = (struct backup_target){.place = options->copy,
+                                             .rclone_config = options->rclone_config,
+                                             .cluster = config->cluster,
+                                             .timeout_ms = (uint64_t)options->copy_timeout_s * 1000,
+                                             .is_closing = &backups->copier.controller.is_stopping};
+    backups->interim = (struct interim_copy){
+        .config = config, .directory = &backups->directory, .target = &backups->target};
     backups->copier = (struct backup_job){.controller.type = &backup_job_type,
                                           .manager = config->manager,
                                           .failure = COMMAND__REPORT_BACKUP__WHAT_COPY_FAILED,

@@ -9,6 +9,8 @@
  * Every other manager then saves its own state, which is at least as new. These *twins* are not
  * recorded or copied. They keep a backup from being lost with one machine.
  *
+ * Between two backups, the leader sends changes to the place of the copies (interim_copy.h).
+ *
  * Taking and copying backups have separate controllers, so that a hanging target does not delay
  * backups.
  */

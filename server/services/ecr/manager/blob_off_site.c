@@ -215,22 +215,6 @@ static char *review_place(struct blob_off_site *off_site, const struct off_site 
 
 /* ---- the controller */
 
-/* A list of the copies that are known changes nothing else. */
-static void clear_own_failure(struct backup_job *job, const State__Backups *known,
-                              const char *place)
-{
-    struct name_list copies = {0};
-
-    if (!known->copy_failure || !text_starts_with(known->copy_failure->reason, FAILURE_PREFIX))
-        return;
-    copies.names = mem_new_array(char *, known->n_backups + 1);
-    for (size_t i = 0; i < known->n_backups; i++)
-        if (text_equals(known->backups[i]->copy, place))
-            copies.names[copies.count++] = known->backups[i]->name;
-    backup_job_report_files(job, COMMAND__REPORT_BACKUP__WHAT_COPIES, place, &copies);
-    free(copies.names);
-}
-
 static int read_place_and_blobs(struct env *env, struct off_site *out_site,
                                 struct blob_names *out_wanted)
 {
@@ -262,7 +246,7 @@ static char *review_blobs(struct backup_job *job, const State__Backups *known)
         return mem_format(FAILURE_PREFIX "%s", problem);
     off_site->review_due_ms = job->controller.now_ms + REVIEW_PAUSE_MS + wanted.n_names;
     if (site.place)
-        clear_own_failure(job, known, site.place);
+        backup_job_clear_copy_failure(job, known, FAILURE_PREFIX, site.place);
     return NULL;
 }
 
