@@ -7,11 +7,11 @@ import pathlib
 import signal
 import struct
 import subprocess
+import time
 
 import faults
 import harness
 import machines
-from harness import wait_until
 from site_machine import EXT4_IOC_SHUTDOWN, NOLOGFLUSH
 
 REBOOTS = 133  # The exit status of systemd-nspawn.
@@ -37,6 +37,16 @@ mount --mkdir -t proc proc /run/whole/proc
 mount --mkdir -t sysfs sysfs /run/whole/sys
 ln -s -t /dev /run/real-dev/loop-control $(seq -f /run/real-dev/loop%g 0 255)
 """
+
+
+def wait_until(what, condition):
+    """Return the condition's first true value. The limit is a number of polls, a second apart. Most polls run commands on the
+    machines, so on a busy computer they slow down as much as what they wait for."""
+    for _ in range(2 * harness.HANG_S):
+        if last := condition():
+            return last
+        time.sleep(1)
+    raise AssertionError(f"not within {2 * harness.HANG_S} polls: {what}; last: {last!r}")
 
 
 def control_groups(name):
@@ -81,11 +91,11 @@ class Machine(machines.Machine):
         def init():
             assert self.holder.poll() is None, console.read_text()
             return machines.run("pgrep", "--parent", self.holder.pid, "--exact", "systemd", check=False).stdout
-        self.first_pid = int(wait_until(f"{self.name} runs systemd", init))
+        self.first_pid = int(harness.wait_until(f"{self.name} runs systemd", init))
         self.device = self.file("/").stat().st_dev
         machines.run(*self.entry(), "sh", "-euc", UNCONFINE)  # No node starts before the machine has a network.
         self.add_cable()
-        wait_until(f"{self.name} has booted", lambda: self.run("systemctl is-system-running").stdout.strip() in ("running", "degraded"), every=1)
+        wait_until(f"{self.name} has booted", lambda: self.run("systemctl is-system-running").stdout.strip() in ("running", "degraded"))
 
     def run(self, command, input=""):
         """As guide.Terminal. systemd starts the shell, so that it has the machine's control groups and capabilities."""
@@ -119,7 +129,7 @@ class Machine(machines.Machine):
             os.kill(self.first_pid, signal.SIGKILL)
         self.holder.wait(harness.HANG_S)
         self.holder = None
-        wait_until(f"the kernel has nothing of {self.name}", self.is_released)
+        harness.wait_until(f"the kernel has nothing of {self.name}", self.is_released)
 
     def is_released(self):
         for group in self.groups:

@@ -5,6 +5,7 @@ Each test continues where the last one stopped, and leaves a healthy cluster. Fr
 import concurrent.futures
 import contextlib
 import dataclasses
+import json
 import os
 import pathlib
 import re
@@ -14,10 +15,15 @@ import time
 import pytest
 
 import container_images
+import databases
 import guide
 import harness
 import machines
 import nspawn
+from nspawn import wait_until
+from test_compose_database import DATA, postgres  # noqa: F401
+from test_compose_images import write_source
+from test_off_site import await_state_off_site
 
 FILES = pathlib.Path(os.environ["SYSTEMD_FILES"])
 NAMES = "abcdefg"  # At 192.168.1.11 and up, as on the pages.
@@ -37,10 +43,6 @@ services:
 volumes:
   pg: {name: pg}
 """
-
-
-def wait_until(what, condition):
-    return harness.wait_until(what, condition, bound=2 * harness.HANG_S, every=1)
 
 
 def at_once(action, items):
@@ -162,6 +164,7 @@ def site():
             serve = {"Cmd": ["sh", "-c", "hostname >>/srv/index.html; trap exit TERM; httpd -f -h /srv & wait"]}
             shutil.rmtree(made.path / "nginx", ignore_errors=True)
             registry.push(container_images.make_image(made.path / "nginx", serve, [page]), "library/nginx:latest")
+            made.registry = registry
             yield made
         for machine in made:
             (made.path / f"{machine.name}.journal").write_text(machine.run("journalctl --merge; sync").stdout)
@@ -477,12 +480,36 @@ def test_a_lost_machine(site):
     site.await_health()
 
 
+def books(machine, words):
+    return machine.run(f"cd /mnt/books && cais compose {words}")
+
+
+def test_a_built_image_and_a_database(site, postgres, tmp_path):  # noqa: F811
+    """The machines have no builder, so the project is deployed from the operator's computer."""
+    a, project = site["a"], site.path / "mnt/books"
+    project.mkdir(exist_ok=True)
+    own = guide.Terminal(tmp_path, XDG_RUNTIME_DIR=tmp_path, **write_source(project, tmp_path))
+    shutil.copy(a.file("/usr/bin/cais"), tmp_path / "bin")
+    (tmp_path / "bob.env").write_text(a.type("cais keys create bob"))
+    site.registry.push(postgres, "library/postgres:15")
+    (project / "compose.yaml").write_text(json.dumps({"volumes": {"data": {}}, "services": {
+        "web": {"build": ".", "init": True, "command": ["sleep", "7d"]},
+        "db": {"image": "postgres:15", "environment": {"POSTGRES_PASSWORD": databases.PASSWORD}, "volumes": [f"data:{DATA}"],
+               "x-cais-replicated": True}}}))
+    done = own.run(f". ./bob.env && cd {project} && cais compose up -d")
+    assert done.returncode == 0, done.stdout + done.stderr
+    wait_until("the database is written", lambda: books(
+        a, "exec -T db psql -h /tmp -U postgres -c 'create table if not exists books as select 1 as n'").returncode == 0)
+
+
 def test_all_machines_are_lost(site):
-    a = site["a"]
+    a, place = site["a"], site.path / "mnt/nas/cais"
     site.write("off-site")
     a.type("cais recovery-key /mnt/key/recovery.key && cais settings set backup-copy=/mnt/nas/cais")
     wait_until("all is saved", lambda: ["ok", "ok"] == [
         item["state"] for item in a.json("cais doctor --production").get("checklist", []) if item["name"] in ("data", "backups")])
+    wait_until("the image is there", lambda: len(list(place.glob("images-*/*.sealed"))) == len(list(a.file(f"{MANAGER}/blobs").iterdir())))
+    await_state_off_site(a.type, place)
     site.wipe([machine.name for machine in site])
     page = Page("all-machines-lost.md", site)
     page.follow(until="4. Restore the data")
@@ -492,6 +519,9 @@ def test_all_machines_are_lost(site):
         site[name].type(f"{join} --zone {zone} && cais setup worker")
     page.follow()
     site.await_health()
+    assert books(site["e"], "exec -T db psql -h /tmp -U postgres -Atc 'select n from books'").stdout == "1\n"
+    wait_until("the built image runs", lambda: books(site["e"], "exec -T web cat /srv/index.html").stdout == "one")
+    site["e"].type("cd /mnt/books && cais compose down --volumes")
 
 
 def test_a_leaked_backup_without_setup(site):
