@@ -19,6 +19,7 @@
 #include "tests/unit/scratch.h"
 
 #define NAME(day, manager) "cais-c1-197001" day "T000000Z-" manager ".backup"
+#define INTERIM(day)       "cais-c1-197001" day "T000000Z.backup"
 #define DAY_MS             UINT64_C(86400000)
 
 static struct env *env;
@@ -101,12 +102,19 @@ static const struct {
     const char *name;
     size_t complete, drafts;
 } names[] = {
-    {NAME("01", "m1"), 1, 0},         {NAME("01", "m1") ".part", 0, 1},
-    {NAME("01", "m1") ".keep", 0, 0}, {NAME("01", "m1") ".part.1", 0, 0},
-    {NAME("01", "m10"), 0, 0},        {NAME("01", "m"), 0, 0},
-    {NAME("01", "m1 (copy)"), 0, 0},  {NAME("0x", "m1"), 0, 0},
-    {"old-" NAME("01", "m1"), 0, 0},  {"cais-c10-19700101T000000Z-m1.backup", 0, 0},
-    {"cais-c1-1970", 0, 0},           {"", 0, 0},
+    {NAME("01", "m1"), 1, 0},
+    {NAME("01", "m1") ".part", 0, 1},
+    {NAME("01", "m1") ".keep", 0, 0},
+    {NAME("01", "m1") ".part.1", 0, 0},
+    {NAME("01", "m10"), 0, 0},
+    {NAME("01", "m"), 0, 0},
+    {NAME("01", "m1 (copy)"), 0, 0},
+    {NAME("0x", "m1"), 0, 0},
+    {"old-" NAME("01", "m1"), 0, 0},
+    {"cais-c10-19700101T000000Z-m1.backup", 0, 0},
+    {INTERIM("01"), 0, 0},
+    {"cais-c1-1970", 0, 0},
+    {"", 0, 0},
 };
 
 TEST(only_our_own_names_are_ours, .in = "names", .rows = ROWS(names))
@@ -225,6 +233,21 @@ TEST(a_target_loses_old_copies_and_nothing_else)
     ck_assert_dir_entries(remote_dir,
                           NAME("01", "m1") " " NAME("03", "m3") " " NAME("05", "m1") " " NAME(
                               "06", "m2") ".part cais-c2-19700101T000000Z-m1.backup notes");
+}
+
+TEST(interim_copies_and_scheduled_ones_do_not_displace_each_other)
+{
+    scope(backup_names_fini) struct backup_names scheduled = {0}, interim = {0};
+
+    put(remote_dir, NAME("01", "m1"));
+    put(remote_dir, NAME("03", "m1"));
+    put(remote_dir, INTERIM("02"));
+    put(remote_dir, INTERIM("03"));
+    ck_assert_problem(backup_target_prune(&target, NAME("03", "m1"), 1, &scheduled), NULL);
+    ck_assert_dir_entries(remote_dir, INTERIM("02") " " NAME("03", "m1") " " INTERIM("03"));
+    target.manager = BACKUP_INTERIM;
+    ck_assert_problem(backup_target_prune(&target, INTERIM("03"), 1, &interim), NULL);
+    ck_assert_dir_entries(remote_dir, NAME("03", "m1") " " INTERIM("03"));
 }
 
 TEST(a_target_that_does_not_list_the_new_copy_keeps_the_old_ones)

@@ -292,4 +292,60 @@ TEST(a_directory_on_a_worker_never_replaces_the_copy_in_the_pool)
     ck_assert(volume_is_pooled(data()));
 }
 
+/* ---- restores of what the pool may have lost */
+
+static void start_restore_if_missing(void)
+{
+    move_to_pool();
+    ck_assert(start_task(2, W2));
+    call("RestoreVolume", "{'name':'data','ifMissing':true," PLAN "}");
+    ck_assert_done();
+    ck_assert_str_eq(order_of(W2)->source_pool_id, data()->pool_id);
+}
+
+static void report_copy(const char *snapshot, bool was_missing)
+{
+    Volume__StepResult result = VOLUME__STEP_RESULT__INIT, *results[] = {&result};
+    Volume__Report report = VOLUME__REPORT__INIT;
+
+    result.volume = "data";
+    result.job_id = data()->job->id;
+    result.step = COPY;
+    result.snapshot = (char *)snapshot;
+    result.was_missing = was_missing;
+    report.results = results;
+    report.n_results = 1;
+    send_report(W2, &report);
+}
+
+TEST(a_volume_that_the_pool_still_has_is_left_alone)
+{
+    start_restore_if_missing();
+    report_copy("", false);
+    ck_assert_ptr_null(data()->job);
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'data'}"), "leftAlone");
+    ck_assert_erases("");
+}
+
+TEST(a_volume_that_the_pool_has_lost_is_restored)
+{
+    scope(text_free) char *id = NULL;
+
+    start_restore_if_missing();
+    id = mem_string(data()->job->pool_id);
+    report_copy("abcd1234", true);
+    end_task(W2, 2);
+    run_to_end();
+    ck_assert_str_eq(data()->pool_id, id);
+    ck_assert_lacks(read_json("DescribeVolume", "{'name':'data'}"), "leftAlone");
+}
+
+TEST(an_agent_that_has_not_checked_the_pool_replaces_nothing)
+{
+    start_restore_if_missing();
+    report_copy("abcd1234", false);
+    ck_assert_contains(data()->last_job->problem, "cannot check");
+    ck_assert_erases(data()->last_job->pool_id);
+}
+
 SUITE(.set_up = pool_world_open, .tear_down = world_close);
