@@ -7,6 +7,7 @@ from container_images import Registry, digest_of, layer, make_image, missing
 
 import harness
 from harness import wait_until
+from test_audit import lookup
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(bool(harness.no_containers() or missing()), reason=str(harness.no_containers() or missing()))]
 
@@ -62,6 +63,8 @@ def test_a_zone_fails_while_the_registry_is_off(fresh_lab, tmp_path, monkeypatch
                 "images.prefetch_failed service=large" in log and "--prefetch-mb" in log
                 for log in harness.logs_below(lab.directory / worker).values()))
             assert stored(lab, worker) == {digest_of(layouts["through"]), digest_of(layouts["private"])}
+        reads = lookup(lab.client(service="cloudtrail"), EventName="GetSecretValue", ResourceName=secret)
+        assert {each["additionalEventData"]["worker"] for each in reads if "task" not in each["additionalEventData"]} >= set(others)
         wait_until("the metric counts both", lambda: workers_lacking_images(lab) == 2)
         ecs.delete_service(service="large", force=True)
         wait_until("no image is missing", lambda: workers_lacking_images(lab) == 0)

@@ -1,6 +1,7 @@
 /* Test the results of operators' requests whose members are absent, empty, or at their limits.
  * test_requests.c only checks that such requests get a response. */
 #include "server/api/operator/backups.h"
+#include "server/api/volumes/departure.h"
 #include "server/system/random_bytes.h"
 #include "tests/unit/volume_job_world.h"
 
@@ -31,6 +32,28 @@ TEST(a_request_is_accepted_or_refused_by_name, .rows = ROWS(requests))
         ck_assert_refused_with(requests[_i].refusal);
     else
         ck_assert_done();
+}
+
+static const struct {
+    const char *request;
+    bool is_refused;
+} removals[] = {
+    {"{'name':'w1'}", true},
+    {"{'name':'w1','abandonVolumes':null}", true},
+    {"{'name':'w1','abandonVolumes':false}", true},
+    {"{'name':'w1','abandonVolumes':true}", false},
+    {"{'name':'w2','abandonVolumes':false}", false},
+};
+
+TEST(volumes_are_abandoned_only_on_request, .rows = ROWS(removals))
+{
+    scope(problem_free) Command__Problem *problem = NULL;
+    scope(message_free) ProtobufCMessage *request =
+        parse_request(operation_named("RemoveWorker"), removals[_i].request, &problem);
+
+    ck_assert_ptr_null(problem);
+    ck_assert_int_eq(departure_check(w.txn, request, &problem), 0);
+    ck_assert_int_eq(problem != NULL, removals[_i].is_refused);
 }
 
 /* Export the key as a client does. The caller frees the result. */
