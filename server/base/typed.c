@@ -50,6 +50,28 @@ char *typed_value(char *text, const char *marks)
     return typed_trim(value);
 }
 
+/* Return whether `mark` is next to whitespace, as it is not in a URL or a path. */
+static bool has_mark(const char *value, const char *mark)
+{
+    for (const char *at = value; *at; at++)
+        if ((typed_space(at) > 0 && text_starts_with(at + typed_space(at), mark)) ||
+            (text_starts_with(at, mark) && typed_space(at + strlen(mark)) > 0))
+            return true;
+    return false;
+}
+
+const char *typed_check_comment(const char *value, bool is_command)
+{
+    if (has_mark(value, "//") ||
+        (!is_command && (has_mark(value, ";") || text_ends_with(value, "*/"))))
+        return "start a comment after a value with #, or put the whole value in quotes";
+    if (has_mark(value, "#"))
+        return "put a space before the # of a comment, or put the whole value in quotes";
+    if (!is_command && text_ends_with(value, ";"))
+        return "remove the ; at the end of the line, or put the whole value in quotes";
+    return NULL;
+}
+
 bool typed_starts_with_curly_quote(const char *text)
 {
     static const char *const quotes[] = {"\u2018", "\u2019", "\u201a",

@@ -18,6 +18,10 @@ char *typed_trim(char *text);
  * `text`. */
 char *typed_value(char *text, const char *marks);
 
+/* Return NULL, or a static error message with the fix if a value that was not in quotes ends in
+ * what other files take as a comment or as the end of a line. A shell command may have `;`. */
+const char *typed_check_comment(const char *value, bool is_command);
+
 bool typed_starts_with_curly_quote(const char *text);
 
 /* These return NULL, or a static error message with the fix. The first finds an opening quote that

@@ -151,7 +151,7 @@ const char *settings_split(char *line, char **out_name, char **out_value)
 {
     const char *error = bom_check(text_bytes(line));
     char *name = typed_trim(line + bom_length(line));
-    char *equals = strchr(name, '=');
+    char *equals = strchr(name, '='), *typed;
 
     *out_name = *out_value = NULL;
     if (error)
@@ -165,7 +165,10 @@ const char *settings_split(char *line, char **out_name, char **out_value)
     error = typed_check_quotes(equals + 1);
     *equals = '\0';
     *out_name = typed_trim(name);
-    *out_value = typed_value(equals + 1, "#");
+    typed = typed_trim(equals + 1);
+    *out_value = typed_value(typed, "#");
+    if (!error && *out_value == typed) /* It is not in quotes. */
+        error = typed_check_comment(typed, text_ends_with(*out_name, "-command"));
     if (strcmp(*out_name, "config") == 0)
         return "a settings file cannot include another one";
     return error ?: typed_check_visible(*out_name) ?: typed_check_visible(*out_value);
@@ -210,10 +213,6 @@ static int check_line(const struct arguments *arguments, const struct flag *flag
     if (is_path && (*value == '~' || *value == '$'))
         return refuse(source, "%s: ~ and variables are not expanded: write the whole path",
                       flag->name);
-    if (is_path && strstr(value, " ;"))
-        return refuse(source, "%s: start a comment after a value with #", flag->name);
-    if (is_path && strstr(value, "# "))
-        return refuse(source, "%s: put a space before the # of a comment", flag->name);
     return 0;
 }
 

@@ -53,12 +53,14 @@ def test_an_argument_that_would_not_act_is_refused(cais, line, named):
 
 @pytest.mark.parametrize("command, line, error", [
     ("managers list", 'endpoint = "https://127.0.0.1:1", "https://127.0.0.1:2"', "commas only"),
-    ("managers list", "endpoint = https://127.0.0.1:1 ; comment", "comment with #"),
+    ("managers list", "endpoint = https://127.0.0.1:1 ; comment", "comment after a value with #"),
     ("managers list", "endpoint = [https://127.0.0.1:1]", "expected an endpoint"),
     ("managers list --endpoint https://127.0.0.1:1", "authority = ~/ca.pem", "not expanded"),
     ("worker", "secrets = /srv/s# note", "a space before the #"),
     ("worker --check --dir w", "memory = 4G", "memory"),
-    ("worker --check --dir w", "zone = a ; rack", "not a valid zone"),
+    ("worker --check --dir w", "zone = a rack", "not a valid zone"),
+    ("worker --check --dir w", "attribute = room=a // old", "comment after a value with #"),
+    ("worker --check --dir w", "attribute = rack=7;", "remove the ;"),
     ("worker --check --dir w", "allow-host-paths = /srv:RO", "/srv:RO"),
 ])
 def test_a_bad_setting_is_refused_with_its_line(cais, tmp_path, command, line, error):

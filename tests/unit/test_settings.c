@@ -145,6 +145,8 @@ static char *stderr_of(const char *text)
     return output;
 }
 
+#define OTHER_COMMENT ":1: start a comment after a value with #, or put the whole value in quotes\n"
+
 static const struct {
     const char *text, *message;
 } wrong[] = {
@@ -159,6 +161,17 @@ static const struct {
     {"\xff\xfez", ":1: the file is UTF-16: save it as UTF-8\n"},
     {"# a\rzone = a\r", ":1: the file has CR line endings: save it with LF or CRLF\n"},
     {"quiet\n", ":1: not of the form `name = value`\n"},
+    {"zone = room=a // old\n", OTHER_COMMENT},
+    {"zone = a\t//old\n", OTHER_COMMENT},
+    {"zone = a// old\n", OTHER_COMMENT},
+    {"zone = \"a\" // old\n", OTHER_COMMENT},
+    {"zone = a /* old */\n", OTHER_COMMENT},
+    {"zone = a; old\n", OTHER_COMMENT},
+    {"zone = a ;old\n", OTHER_COMMENT},
+    {"zone = a# old\n",
+     ":1: put a space before the # of a comment, or put the whole value in quotes\n"},
+    {"zone = rack=7; # old\n",
+     ":1: remove the ; at the end of the line, or put the whole value in quotes\n"},
 };
 
 TEST(a_settings_error_is_reported_with_its_line, .rows = ROWS(wrong))
@@ -201,6 +214,17 @@ TEST(a_file_is_read_however_people_save_it, .rows = ROWS(saved))
     ck_assert_int_eq(argc, 3);
     ck_assert_str_eq(argv[1], "--zone=a b");
     ck_assert_str_eq(argv[2], "--quiet");
+}
+
+TEST(quoted_values_urls_and_commands_keep_slashes_and_semicolons)
+{
+    char **argv;
+    int argc;
+
+    write_file("zone = 'a // b;'\nzone = http://a;b//c\nreboot-command = sync ; reboot;\n");
+    ck_assert_int_eq(arguments(1, &argc, &argv), 0);
+    ck_assert_str_eq(argv[1], "--zone=a // b;");
+    ck_assert_str_eq(argv[2], "--zone=http://a;b//c");
 }
 
 TEST(values_keep_inner_hashes_equals_signs_and_spaces)
