@@ -208,6 +208,21 @@ def test_a_change_goes_off_site_before_the_next_backup(cluster, tmp_path):
     assert restored(cluster, second, "m2", "--disk-key", key) == {"this-morning"}
 
 
+def test_backups_are_not_copied_into_the_managers_own_directories(cluster, tmp_path):
+    (tmp_path / "own").mkdir()
+    (tmp_path / "link").symlink_to(tmp_path / "m1")
+    cluster.bootstrap("m1", "a", "--backup-schedule", "1s", "--backup-dir", tmp_path / "own", "--backup-copy", tmp_path / "link")
+    cluster.leader()
+    cluster.export_recovery_key()
+    wait_until("the copy fails", lambda: "own directory" in listed(cluster, "m1").get("copyFailure", {}).get("reason", ""))
+    assert not any("copy" in each for each in listed(cluster, "m1")["backups"])
+    for place in ("own", "m1/backups/", "link/new", "own/../m1"):
+        done = harness.Lab.run_cais("settings", "set", f"backup-copy={tmp_path}/{place}", "--dir", tmp_path / "m1")
+        assert done.returncode != 0 and "is in the manager's own directory" in done.stderr
+    (tmp_path / "m1-copies").mkdir()
+    cluster.run_cais("m1", "settings", "set", f"backup-copy={tmp_path}/m1-copies")
+
+
 def test_unusable_backup_settings_are_reported(cluster, tmp_path):
     cluster.bootstrap("m1", "a", "--backup-key", tmp_path / "absent")
     assert cluster.wait_end("m1") != 0 and "--backup-key: " in cluster.log("m1")

@@ -217,6 +217,16 @@ def test_a_tpm_seals_the_key_without_regard_to_the_boot_chain(site):
         shell(d, "rm -r /etc/cais/* /var/lib/cais/*")
 
 
+def test_the_first_backup_has_the_state_and_is_encrypted(site):
+    d = site.machines["d"]
+    try:
+        shell(d, "cais setup manager")
+        backups = wait_until("it has a backup", lambda: json.loads(shell(d, "cais backups --json").stdout).get("backups"))
+        assert all(each.get("enciphered") for each in backups), backups
+    finally:
+        shell(d, "cais setup stop manager; rm -r /etc/cais/* /var/lib/cais/*")
+
+
 def test_another_cluster_is_not_overwritten(site):
     d = site.machines["d"]
     shell(d, "cais setup manager --dir /var/lib/cais/far/away && cais setup worker --runtime process")

@@ -131,5 +131,7 @@ char *settings_check_update(const struct manager_options *flags, Operator__Store
         if (error)
             return steal(error);
     }
-    return NULL;
+    return setting_value_in(request->set, request->n_set, "backup-copy")
+               ? backup_options_check_copy(&options.backup, options.dir)
+               : NULL;
 }

@@ -6,6 +6,9 @@
 #include "server/base/text.h"
 #include "server/manager/features/backups/backup_target.h"
 #include "server/system/duration.h"
+#include "server/system/program.h"
+
+enum { RESOLVE_TIMEOUT_MS = 5000 };
 
 static char *read_schedule(const char *text, struct backup_plan *plan)
 {
@@ -52,4 +55,38 @@ char *backup_options_plan(const struct backup_options *options, struct backup_pl
     if (!problem && out)
         *out = plan;
     return problem;
+}
+
+/* Return the path without links and dots, and with a final slash. It need not exist. A share may
+ * hang, so a child process resolves it; if that fails, it is used as it is. */
+static char *resolve(const char *path)
+{
+    const char *const argv[] = {"realpath", "--canonicalize-missing", "--zero", "--", path, NULL};
+    const struct program program = {
+        .argv = argv, .timeout_ms = RESOLVE_TIMEOUT_MS, .is_foreign = true};
+    scope(buffer_fini) struct buffer output = {0};
+    scope(text_free) char *problem = NULL;
+
+    return mem_format("%s/",
+                      program_run(&program, &output, &problem) == 0 ? buffer_text(&output) : path);
+}
+
+char *backup_options_check_copy(const struct backup_options *options, const char *manager_dir)
+{
+    const char *const own[] = {manager_dir, options->dir};
+    scope(text_free) char *place = NULL;
+
+    if (!options->copy || backup_target_is_remote(options->copy))
+        return NULL;
+    place = resolve(options->copy);
+    for (size_t i = 0; i < sizeof own / sizeof *own; i++) {
+        scope(text_free) char *dir = own[i] ? resolve(own[i]) : NULL;
+
+        if (dir && text_starts_with(place, dir))
+            return mem_format(
+                "--backup-copy: %s is in the manager's own directory %s, and would be "
+                "lost with it: name a share or an rclone remote",
+                options->copy, own[i]);
+    }
+    return NULL;
 }

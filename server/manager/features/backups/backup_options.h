@@ -23,3 +23,7 @@ struct backup_options {
 /* Return NULL, or an error message that starts with the invalid flag and that the caller frees.
  * *out borrows the options' strings; `out` may be NULL. */
 char *backup_options_plan(const struct backup_options *options, struct backup_plan *out);
+
+/* Refuse a place for copies that is in the manager's directory or among its backups, also by way of
+ * symbolic links. May block for seconds. The result is as above. */
+char *backup_options_check_copy(const struct backup_options *options, const char *manager_dir);

@@ -8,8 +8,11 @@
 #include <unistd.h>
 
 #include "proto/codec/message.h"
+#include "server/api/state/tables.h"
+#include "server/base/err.h"
 #include "server/base/must.h"
 #include "server/base/text.h"
+#include "server/consensus/core/visibility.h"
 #include "server/encryption/key_folder.h"
 #include "server/manager/core_loop.h"
 #include "server/manager/features/backups/backup_directory.h"
@@ -224,21 +227,38 @@ static char *remove_plain(struct backups *backups, const State__Backups *known)
     return problem;
 }
 
+/* A new cluster has a leader before it has a state, and a level that asks for a recovery key. */
+static int check_bootstrapped(struct env *env, bool *out)
+{
+    scope(txn_abort) struct txn *txn = NULL;
+    State__Settings *settings = NULL;
+    int r = read_stale(env, &txn);
+
+    if (r >= 0)
+        r = table_settings(txn, &settings);
+    *out = settings != NULL;
+    state__settings__free_unpacked(settings, NULL);
+    return r < 0 ? err_up(r) : 0;
+}
+
 /* Another leader may have taken it a moment ago. */
 static char *take_if_still_due(struct backups *backups)
 {
     scope(backups_record_free) State__Backups *known = NULL;
     uint64_t due_ms;
+    bool is_bootstrapped;
     char *problem;
     int r;
 
     if (!backup_job_catch_up(&backups->maker))
         return NULL;
-    r = backups_read(backups->config.env, &known);
+    r = check_bootstrapped(backups->config.env, &is_bootstrapped);
+    if (r == 0)
+        r = backups_read(backups->config.env, &known);
     if (r < 0)
         return mem_format("cannot read the state: %s", strerror(-r));
     due_ms = due_now(backups, known);
-    if (due_ms == BACKUP_NEVER)
+    if (due_ms == BACKUP_NEVER || !is_bootstrapped)
         return NULL;
     /* Off-site data needs that key even if this backup has another, so the backup must contain it.
      * An earlier level refuses it. */
@@ -322,8 +342,10 @@ static char *maker_step(struct backup_job *job, const State__Backups *known)
 static char *copy(struct backups *backups, const State__Backup *backup)
 {
     scope(backup_names_fini) struct backup_names copies = {0};
-    char *problem = backup_target_put(&backups->target, backup);
+    char *problem = backup_options_check_copy(backups->config.options, backups->config.manager_dir);
 
+    if (!problem)
+        problem = backup_target_put(&backups->target, backup);
     if (problem)
         return problem;
     log_info("backup.copied name=%s to=\"%s\"", backup->name, backups->plan.copy);
