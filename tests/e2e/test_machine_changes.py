@@ -51,6 +51,24 @@ def test_forwarding_is_switched_on_again(site):
     assert "network.forwarding_restored" in b.agent.log()
 
 
+def test_forwarding_of_an_interface_is_switched_on_again_only_for_tasks(site):
+    a, stranger, hidden = site.machines["a"], site.machine("outsider"), site.machine("neighbour")
+    stranger.run("ip", "route", "add", f"{hidden.address}/32", "via", a.address)
+    a.run("sysctl", "-qw", "net.ipv4.conf.all.send_redirects=0", "net.ipv4.conf.eth0.send_redirects=0")
+    (site.path / "index.html").write_text("hidden")
+    hidden.daemon("httpd", "busybox", "httpd", "-f", "-p", "80", "-h", site.path)
+    wait_until("it serves", lambda: site.fetch(a, hidden.address) == "hidden")
+    await_call(site)
+    a.run("sh", "-c", "for each in /proc/sys/net/ipv4/conf/eth0 /proc/sys/net/ipv4/conf/*cais*; do echo 0 >$each/forwarding; done")
+    await_call(site)
+    wait_until("the card forwards", lambda: a.run("sysctl", "-n", "net.ipv4.conf.eth0.forwarding").stdout == "1\n")
+    assert "network.forwarding_restored interface=eth0" in a.agent.log()
+    a.run("nft", "flush", "ruleset")
+    wait_until("its table is back", lambda: "cais_forwarding_" in a.run("nft", "list", "tables").stdout)
+    assert site.fetch(stranger, hidden.address, timeout=0.5) is None
+    await_call(site)
+
+
 def test_routes_that_another_program_removes_return_at_once(site):
     b = site.machines["b"]
     await_call(site)

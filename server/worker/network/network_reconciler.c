@@ -10,6 +10,7 @@
 #include "server/base/mem.h"
 #include "server/system/log.h"
 #include "server/worker/network/exceptions.h"
+#include "server/worker/network/interface_forwarding.h"
 #include "server/worker/network/ip_forwarding.h"
 #include "server/worker/network/network_listeners.h"
 #include "server/worker/network/network_record.h"
@@ -28,7 +29,7 @@ struct reconciler {
 /* The bridge has IPv6 only while a task needs it. */
 static bool is_forwarding_off(const char *bridge)
 {
-    return sysctl_is("ipv4/conf", "all", "forwarding", 0) ||
+    return sysctl_is("ipv4/conf", "all", "forwarding", 0) || interface_forwarding_has_drifted() ||
            (sysctl_is("ipv6/conf", "all", "forwarding", 0) &&
             sysctl_is("ipv6/conf", bridge, "disable_ipv6", 0));
 }
@@ -57,6 +58,8 @@ static int apply(struct worker_net *net, char **out_problem)
     r = records_apply(net, out_problem); /* This also restores forwarding for IPv6. */
     if (r == 0)
         r = ip_forwarding_enable(false);
+    if (r == 0)
+        r = interface_forwarding_restore();
     return r < 0 ? err_up(r) : r;
 }
 
