@@ -68,7 +68,7 @@ def free_bytes(disk):
 
 
 def test_a_task_is_stopped_beyond_its_ephemeral_storage(site, disk):
-    task = run(site, "limited", "fallocate -l 22G /tmp/file; exec sleep 1000", ephemeralStorage={"sizeInGiB": 21})
+    task = run(site, "limited", f"mkdir -p /tmp/{'d/' * 300}; fallocate -l 22G /tmp/{'d/' * 300}file; exec sleep 1000", ephemeralStorage={"sizeInGiB": 21})
     assert "exceed its ephemeralStorage" in stopped_reason(site, task)
     wait_until("its files are gone", lambda: free_bytes(disk) > 25 << 30)
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -73,6 +74,44 @@ TEST(a_size_counts_hard_links_once_and_follows_no_symbolic_link)
     tree_add_size(top, &size);
     ck_assert_uint_eq(size.files, 5);
     ck_assert(size.bytes >= 1 << 20 && size.bytes < 3 << 19);
+}
+
+/* Each level has a file and an empty directory, which may be listed before or after the next. */
+TEST(a_size_includes_files_below_the_longest_path_and_the_limit_of_open_files)
+{
+    enum { LEVELS = 600 };
+    scope(text_free) char *top = make_dir("top");
+    int at = open(top, O_RDONLY | O_DIRECTORY), fd;
+    struct tree_size size = {0};
+
+    for (int i = 0; i < LEVELS; i++) {
+        ck_assert_int_eq(mknodat(at, "file", S_IFREG | 0644, 0), 0);
+        ck_assert_int_eq(mkdirat(at, "next level", 0755) | mkdirat(at, "empty", 0755), 0);
+        fd = openat(at, "next level", O_RDONLY | O_DIRECTORY);
+        close(at);
+        at = fd;
+    }
+    fd = openat(at, "large", O_WRONLY | O_CREAT, 0644);
+    ck_assert_int_eq(posix_fallocate(fd, 0, 16 << 20), 0);
+    close(fd);
+    close(at);
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){100, 100}), 0);
+    tree_add_size(top, &size);
+    ck_assert_int_eq(size.error, 0);
+    ck_assert_uint_eq(size.files, 3 * LEVELS + 2);
+    ck_assert_uint_ge(size.bytes, 16 << 20);
+}
+
+TEST(a_directory_that_cannot_be_read_is_reported)
+{
+    scope(text_free) char *closed = make_dir("closed");
+    const uid_t own = geteuid();
+    struct tree_size size = {0};
+
+    ck_assert_int_eq(chmod(dir, 0755) | chmod(closed, 0) | seteuid(own ? own : 65534), 0);
+    tree_add_size(dir, &size);
+    ck_assert_int_eq(seteuid(own) | chmod(closed, 0700), 0);
+    ck_assert_int_eq(size.error, -EACCES);
 }
 
 /* Paths are limited to 4096 bytes. */

@@ -231,6 +231,7 @@ int task_end(const Supervise__Spec *spec, const char *dir)
 
     if (r < 0)
         return err_up(r);
+    volumes_free_memory(spec); /* The next steps run programs, which need memory. */
     r = network_down(dir, spec->task_id);
     r = first_error(r, cgroup_tree_remove(spec->cgroup_path));
     r = first_error(r, task_users_release(spec, dir));

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -445,4 +446,62 @@ int cgroup_remove(const char *dir)
     if (rmdir(dir) < 0 && errno != ENOENT)
         return err_new(-errno);
     return 0;
+}
+
+/* ---- memory in use */
+
+static const struct memory_names {
+    const char *limit, *usage;              /* Files. */
+    const char *shared, *active, *inactive; /* Lines of memory.stat, with the groups below. */
+} version_1_names = {"memory.limit_in_bytes", "memory.usage_in_bytes", "total_shmem",
+                     "total_active_file", "total_inactive_file"},
+  version_2_names = {"memory.max", "memory.current", "shmem", "active_file", "inactive_file"};
+
+static const struct memory_names *memory_names_of(const struct cgroup_base *base)
+{
+    return base->unified ? &version_2_names : &version_1_names;
+}
+
+uint64_t cgroup_task_shared_bytes(const struct cgroup_base *base, const char *task_id)
+{
+    scope(text_free) char *dir = group_of_task(base->dirs[base->dir_count - 1], task_id);
+
+    return read_number(dir, "memory.stat", memory_names_of(base)->shared);
+}
+
+/* Return 0 if the file is missing or has no number, such as "max". */
+static uint64_t read_bytes(const char *dir, const char *name)
+{
+    scope(text_free) char *path = mem_format("%s/%s", dir, name);
+    char text[32];
+
+    (void)file_read_text(path, text, sizeof text);
+    return number_prefix(text);
+}
+
+/* Cached files count as available, because the kernel can drop them. */
+static uint64_t available_in(const char *dir, const struct memory_names *names)
+{
+    uint64_t bytes = read_bytes(dir, names->limit), used_bytes;
+
+    if (bytes == 0 || bytes > INT64_MAX / 2) /* Version 1 shows no limit as nearly INT64_MAX. */
+        return UINT64_MAX;
+    bytes += read_number(dir, "memory.stat", names->active) +
+             read_number(dir, "memory.stat", names->inactive);
+    used_bytes = read_bytes(dir, names->usage);
+    return bytes - MIN(bytes, used_bytes);
+}
+
+struct machine_memory cgroup_machine_memory(const struct cgroup_base *base)
+{
+    scope(text_free) char *dir = mem_string(base->dirs[base->dir_count - 1]);
+    struct machine_memory memory = {read_number("/proc", "meminfo", "MemAvailable:") << 10,
+                                    read_number("/proc", "meminfo", "Shmem:") << 10};
+
+    for (char *slash; (slash = strrchr(dir, '/')); *slash = '\0') {
+        const uint64_t bytes = available_in(dir, memory_names_of(base));
+
+        memory.available_bytes = MIN(memory.available_bytes, bytes);
+    }
+    return memory;
 }

@@ -77,6 +77,16 @@ void cgroup_prefer_for_oom_kill(void);
 /* Return how many of the group's processes the kernel has OOM-killed, or 0 if unknown. */
 uint64_t cgroup_oom_kills(const char *dir);
 
+/* Return a task's shared memory: files on a tmpfs, System V segments and shared mappings. */
+uint64_t cgroup_task_shared_bytes(const struct cgroup_base *base, const char *task_id);
+
+struct machine_memory {
+    uint64_t available_bytes; /* For tasks: within the limits of the groups above theirs. */
+    uint64_t shared_bytes;    /* Of the whole machine. */
+};
+
+struct machine_memory cgroup_machine_memory(const struct cgroup_base *base);
+
 /* Send SIGKILL to all processes in the group. Returns their number. */
 size_t cgroup_kill(const char *dir);
 

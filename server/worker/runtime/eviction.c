@@ -1,7 +1,9 @@
 #include "server/worker/runtime/eviction.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "server/base/mem.h"
@@ -41,13 +43,22 @@ static bool is_nearly_full(const struct statvfs *disk)
     return lacks_bytes(disk) || lacks_inodes(disk);
 }
 
+/* Other errors, such as too many open files, are not caused by the task. */
+static bool hides_files(struct tree_size size)
+{
+    return size.error == -EACCES || size.error == -ESTALE;
+}
+
 enum eviction_cause eviction_decide(const struct statvfs *disk, struct tree_size size,
                                     uint64_t limit_bytes, int64_t since_s)
 {
     uint64_t share = MIN(disk->f_blocks * disk->f_frsize / SHARE_DIVISOR, FARGATE_GIB * GIB);
+    uint64_t used_bytes = (disk->f_blocks - disk->f_bfree) * disk->f_frsize;
 
     if (limit_bytes && size.bytes > limit_bytes)
         return EVICTION_OVER_LIMIT;
+    if (hides_files(size) && (is_nearly_full(disk) || (limit_bytes && used_bytes > limit_bytes)))
+        return EVICTION_UNMEASURED;
     if (size.changed_s < since_s)
         return EVICTION_NONE;
     if ((lacks_bytes(disk) && size.bytes > share) ||
@@ -67,6 +78,12 @@ const char *eviction_reason(int cause)
     case EVICTION_STORE_FAILED:
         return "VolumeError: the worker's disk was full or failed, and the file system of the "
                "task's volumes must be mounted again";
+    case EVICTION_MEMORY_FULL:
+        return "OutOfMemoryError: the worker's memory is nearly full, and this task's tmpfs files "
+               "and shared memory exceed its memory reservation";
+    case EVICTION_UNMEASURED:
+        return "EphemeralStorageError: the worker cannot read some of the task's directories, "
+               "which may exceed its ephemeralStorage or fill the disk";
     default:
         return NULL;
     }
@@ -77,6 +94,7 @@ const char *eviction_reason(int cause)
 struct victim {
     char *id; /* NULL if there is none. */
     struct tree_size size;
+    enum eviction_cause cause;
 };
 
 struct evictor {
@@ -173,12 +191,18 @@ static void check_size(struct evictor *evictor, const char *task_id, const char 
     const uint64_t limit_bytes = limit_of(evictor, definition);
     enum eviction_cause cause;
     struct tree_size size;
+    bool is_sent;
 
     if (!limit_bytes && !is_nearly_full(disk))
         return;
     size = measure(path);
+    if (size.error) /* The cause may have passed. */
+        size = measure(path);
+    if (size.error)
+        log_warning("task.unmeasured task=%s error=\"%s\"", task_id, strerror(-size.error));
     cause = eviction_decide(disk, size, limit_bytes, evictor->previous_s);
-    if (cause == EVICTION_OVER_LIMIT) {
+    is_sent = cause == EVICTION_OVER_LIMIT || (cause != EVICTION_NONE && !is_nearly_full(disk));
+    if (is_sent) {
         eviction_send(evictor->dir, task_id, size, cause);
     } else if (is_nearly_full(disk)) {
         deleted_files_add_size(&evictor->processes, task_dir_lock_holder(path), path, &size);
@@ -188,8 +212,7 @@ static void check_size(struct evictor *evictor, const char *task_id, const char 
     }
     if (cause != EVICTION_NONE && is_larger(disk, size, evictor->largest.size)) {
         free(evictor->largest.id);
-        evictor->largest =
-            (struct victim){cause == EVICTION_DISK_FULL ? mem_string(task_id) : NULL, size};
+        evictor->largest = (struct victim){is_sent ? NULL : mem_string(task_id), size, cause};
     }
 }
 
@@ -229,7 +252,8 @@ static void run_pass(uv_work_t *work)
     if (statvfs(evictor->dir, &evictor->disk) == 0)
         check_tasks(evictor);
     if (evictor->largest.id)
-        eviction_send(evictor->dir, evictor->largest.id, evictor->largest.size, EVICTION_DISK_FULL);
+        eviction_send(evictor->dir, evictor->largest.id, evictor->largest.size,
+                      evictor->largest.cause);
     free(evictor->largest.id);
     evictor->largest = (struct victim){0};
     evictor->previous_s = began_s;

@@ -25,10 +25,13 @@ enum eviction_cause {
     EVICTION_OVER_LIMIT,   /* The task exceeds its ephemeralStorage. */
     EVICTION_DISK_FULL,    /* The disk is nearly full, and the task exceeds its share. */
     EVICTION_STORE_FAILED, /* The file system of its volumes must be mounted again. */
+    EVICTION_MEMORY_FULL,  /* See memory_guard.h. */
+    EVICTION_UNMEASURED,   /* Some of its files cannot be measured, and may be too large. */
 };
 
 /* Return whether a task of this size is to be stopped. `limit_bytes` is 0 if it has no limit.
- * A task that has not written since `since_s`, the previous check, has not filled the disk. */
+ * A task that has not written since `since_s`, the previous check, has not filled the disk. Files
+ * that a task keeps from being measured may be all that the disk holds. */
 enum eviction_cause eviction_decide(const struct statvfs *disk, struct tree_size size,
                                     uint64_t limit_bytes, int64_t since_s);
 

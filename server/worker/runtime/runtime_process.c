@@ -23,6 +23,7 @@
 #include "server/worker/runtime/cleanup.h"
 #include "server/worker/runtime/eviction.h"
 #include "server/worker/runtime/held_starts.h"
+#include "server/worker/runtime/memory_guard.h"
 #include "server/worker/runtime/private_files.h"
 #include "server/worker/runtime/pull_status.h"
 #include "server/worker/runtime/runtime_process.h"
@@ -316,6 +317,7 @@ static void process_close(struct runtime *runtime)
     held_starts_close(process->held);
     channels_close(process->channels);
     evictor_close(process->evictor);
+    memory_guard_close(process->memory_guard);
     uv_close((uv_handle_t *)&process->timer, on_handle_closed);
     uv_close((uv_handle_t *)&process->notify_poll, on_handle_closed);
 }
@@ -493,6 +495,7 @@ int runtime_process_open(uv_loop_t *loop, const struct runtime_config *config, s
                                                             .start = process_start_now,
                                                             .runtime = &process->runtime});
     find_cgroups(process, config->cgroups);
+    process->memory_guard = memory_guard_open(process->dir, &process->cgroups);
     if (process->oci)
         sweep_machine(process->dir);
     *out = &process->runtime;

@@ -30,6 +30,7 @@ struct process_runtime {
     struct pull_status *pull_status;
     struct held_starts *held;
     struct evictor *evictor;
+    struct memory_guard *memory_guard;
     struct channels *channels;
     uv_timer_t timer; /* Runs while a task needs supervised_tick(). */
     uv_poll_t notify_poll;

@@ -1,6 +1,7 @@
 /*
  * Paths may be longer than PATH_MAX, and trees deeper than the open file limit. So directories
- * below DEPTH_MAX are moved to the top and removed from there.
+ * below DEPTH_MAX are moved to the top and removed from there. Measuring must change nothing, so
+ * it closes them while it is further down, and returns through "..".
  */
 #include "server/worker/runtime/tree.h"
 
@@ -9,15 +10,17 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "server/base/err.h"
+#include "server/base/mem.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
-enum { DEPTH_MAX = 50, MEASURED_DEPTH_MAX = 256, NAME_BYTES = 40, STAT_BLOCK_BYTES = 512 };
+enum { DEPTH_MAX = 50, NAME_BYTES = 40, STAT_BLOCK_BYTES = 512 };
 
 struct removal {
     int top;
@@ -102,27 +105,102 @@ int tree_remove(const char *path)
 
 /* ---- measuring */
 
-/* A network file system is not queried, because it may hang. */
-static void add_entry(int parent, const char *name, int depth, struct tree_size *size)
+struct level {
+    DIR *dir;      /* NULL while it is closed. */
+    long position; /* Of a closed directory. */
+    uint64_t inode;
+};
+
+/* The directories from the top down to the one that is being read. */
+struct walk {
+    struct level *levels;
+    size_t depth, capacity;
+    struct tree_size *size;
+};
+
+/* An entry that is removed or replaced meanwhile is no error. */
+static void note_error(struct tree_size *size, int r)
+{
+    if (r < 0 && r != -ENOENT && r != -ENOTDIR && r != -ELOOP)
+        size->error = r;
+}
+
+static void descend(struct walk *walk, DIR *dir, uint64_t inode)
+{
+    if (walk->depth > DEPTH_MAX) {
+        struct level *parent = &walk->levels[walk->depth - 1];
+
+        parent->position = telldir(parent->dir);
+        closedir(steal(parent->dir));
+    }
+    mem_reserve(walk->levels, walk->depth, walk->capacity);
+    walk->levels[walk->depth++] = (struct level){.dir = dir, .inode = inode};
+}
+
+/* Returns -ESTALE if `child` was moved out of the directory. */
+static int reopen(struct level *level, DIR *child)
 {
     scope(directory_close) DIR *dir = NULL;
+    struct stat st;
+    int r = open_dir(dirfd(child), "..", &dir);
+
+    if (r < 0 && r != -ENOENT)
+        return r;
+    if (r < 0 || fstat(dirfd(dir), &st) < 0 || st.st_ino != level->inode)
+        return -ESTALE;
+    seekdir(dir, level->position);
+    level->dir = steal(dir);
+    return 0;
+}
+
+static void ascend(struct walk *walk)
+{
+    scope(directory_close) DIR *child = walk->levels[--walk->depth].dir;
+
+    if (walk->depth > 0 && !walk->levels[walk->depth - 1].dir && child)
+        note_error(walk->size, reopen(&walk->levels[walk->depth - 1], child));
+}
+
+/* A network file system is not queried, because it may hang. */
+static int add_entry(struct walk *walk, int parent, const char *name)
+{
+    struct tree_size *size = walk->size;
     struct statx st;
+    DIR *dir = NULL;
+    int r;
 
     if (statx(parent, name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC,
-              STATX_TYPE | STATX_NLINK | STATX_BLOCKS | STATX_CTIME, &st) < 0 ||
-        st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
-        return;
+              STATX_TYPE | STATX_NLINK | STATX_INO | STATX_BLOCKS | STATX_CTIME, &st) < 0)
+        return -errno;
+    if (st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+        return 0;
     size->files++;
     size->changed_s = MAX(size->changed_s, st.stx_ctime.tv_sec);
     size->bytes += st.stx_blocks * STAT_BLOCK_BYTES /
                    (S_ISREG(st.stx_mode) && st.stx_nlink > 1 ? st.stx_nlink : 1);
-    if (!S_ISDIR(st.stx_mode) || depth == MEASURED_DEPTH_MAX || open_dir(parent, name, &dir) < 0)
-        return;
-    for (const char *entry; (entry = directory_read(dir, NULL));)
-        add_entry(dirfd(dir), entry, depth + 1, size);
+    if (!S_ISDIR(st.stx_mode))
+        return 0;
+    r = open_dir(parent, name, &dir);
+    if (r == 0)
+        descend(walk, dir, st.stx_ino);
+    return r;
 }
 
 void tree_add_size(const char *path, struct tree_size *size)
 {
-    add_entry(AT_FDCWD, path, 0, size);
+    struct walk walk = {.size = size};
+
+    note_error(size, add_entry(&walk, AT_FDCWD, path));
+    while (walk.depth > 0) {
+        DIR *dir = walk.levels[walk.depth - 1].dir;
+        int r = 0;
+        const char *name = directory_read(dir, &r);
+
+        if (name)
+            r = add_entry(&walk, dirfd(dir), name);
+        else
+            ascend(&walk);
+        note_error(size, r);
+    }
+    free(walk.levels);
 }

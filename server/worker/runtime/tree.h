@@ -14,8 +14,11 @@ struct tree_size {
     uint64_t bytes;    /* On the disk, so without holes. */
     uint64_t files;    /* Of all types. */
     int64_t changed_s; /* The latest ctime. */
+    /* -errno if a part could not be measured, so that the figures are too low. -ESTALE: a directory
+     * was moved meanwhile. */
+    int error;
 };
 
-/* Add the size of a file or tree to *size. Symlinks are not followed. Omits mounts, whatever cannot
- * be read, and directories more than 256 levels deep. */
+/* Add the size of a file or tree to *size. It may have any depth. Symlinks are not
+ * followed, and mounts are omitted. */
 void tree_add_size(const char *path, struct tree_size *size);

@@ -164,7 +164,8 @@ static bool fits(const char *path)
     struct tree_size size = {0};
 
     tree_add_size(path, &size);
-    return size.bytes + size.bytes / SPARE_DIVISOR < snapshot_store_free_bytes(WORKER_DIR);
+    return !size.error &&
+           size.bytes + size.bytes / SPARE_DIVISOR < snapshot_store_free_bytes(WORKER_DIR);
 }
 
 /* A task that starts later waits for the lock, and one that has started has a spec by now. The task

@@ -416,6 +416,13 @@ int volumes_remove_drafts(const Supervise__Spec *spec)
     return err_up(r);
 }
 
+void volumes_free_memory(const Supervise__Spec *spec)
+{
+    for (size_t i = 0; i < spec->definition->n_volumes; i++)
+        if (volume_memory_options(spec->definition->volumes[i]))
+            (void)unmount(spec, spec->definition->volumes[i]);
+}
+
 int volumes_clean_up(const Supervise__Spec *spec)
 {
     int r = 0;

@@ -57,6 +57,10 @@ char *volumes_stored_name(const Supervise__Spec *spec, const Ecs__Volume *volume
  * Returns 0 or -errno. */
 int volumes_remove_drafts(const Supervise__Spec *spec);
 
+/* Free the memory of the task's tmpfs volumes. Call when no process of the task is left. Failures
+ * are left to volumes_clean_up(). */
+void volumes_free_memory(const Supervise__Spec *spec);
+
 /* Unmount the task's tmpfs volumes and disks, and remove its drafts. Call when no
  * process of the task is left. Returns 0 or -errno. */
 int volumes_clean_up(const Supervise__Spec *spec);
