@@ -33,7 +33,8 @@ struct fit_result fit_services(const struct view *view, const uint64_t *service_
     for (size_t i = 0; worker && worker->known && i < count && result.reason == PLACE_OK; i++) {
         struct service *service = seqmap_get(&view->services, service_seqs[i]);
 
-        if (service && service->known && service->primary)
+        /* A daemon's tasks do not follow their volumes. */
+        if (service && service->known && service->primary && !service_is_daemon(service))
             result = fit_service(view, service, worker, &sum);
     }
     return result;

@@ -61,11 +61,20 @@ static struct home blocked(enum view_wait_reason reason, uint64_t worker_seq,
         .wait = {.reason = reason, .worker_seq = worker_seq, .volume = volume->name}};
 }
 
-/* Of several copies, only the one that the service itself used last is known to have its data. */
+static bool only_reads(const struct deployment *deployment, const struct volume *volume)
+{
+    for (size_t i = deployment->written_count; i < deployment->volumes.count; i++)
+        if (deployment->volumes.items[i] == volume)
+            return true;
+    return false;
+}
+
+/* Of several copies, only the one that a writer itself used last is known to have its data. A
+ * reader has no data of its own, and follows the copy that was used last. */
 static struct home home_of_volume(const struct view *view, const struct volume *volume,
                                   const struct place_group *group)
 {
-    const struct service *service = group->service;
+    const struct service *service = only_reads(group->deployment, volume) ? NULL : group->service;
     scope(copies_fini) struct copies copies = copies_for(volume, service);
     const struct copy *copy = copies.count ? copies.items[0] : NULL;
     struct worker *worker = copy ? seqmap_get(&view->workers, copy->worker_seq) : NULL;
@@ -75,7 +84,7 @@ static struct home home_of_volume(const struct view *view, const struct volume *
     if (!copy)
         return (struct home){0};
     if (copies.count > 1 &&
-        (!was_used_by(copy, service) || copies.items[1]->used_ms == copy->used_ms))
+        ((service && !was_used_by(copy, service)) || copies.items[1]->used_ms == copy->used_ms))
         return blocked(VIEW_WAIT_AMBIGUOUS, 0, volume);
     if (!worker || !worker->known || worker->emptying == VIEW_DEREGISTERED)
         return blocked(VIEW_WAIT_REMOVED, copy->worker_seq, volume);
@@ -103,6 +112,40 @@ struct home home_find(const struct view *view, const struct place_group *group)
             return blocked(VIEW_WAIT_APART, home.worker->seq, volume);
         if (!home.worker)
             home = other;
+    }
+    return home;
+}
+
+/* Return the home of a held deployment that is about to start tasks, if it has one. */
+static struct home home_of_founder(const struct view *view, struct deployment *deployment)
+{
+    const struct service *service = deployment->service;
+    const struct place_group group = place_group_of(deployment, 0, 1);
+
+    if (deployment != service->primary || deployment->policy != VOLUMES_HOLD ||
+        service->desired_count == 0)
+        return (struct home){0};
+    return home_find(view, &group);
+}
+
+struct home home_foresee(const struct view *view, const struct place_group *group)
+{
+    const struct home home = home_find(view, group);
+
+    for (size_t i = 0; home.worker && i < group->volumes.tying; i++) {
+        const struct volume *volume = group->volumes.items[i];
+        struct deployment *user;
+
+        if (volume->copies.count > 0 || volume->is_pooled)
+            continue;
+        for (size_t at = 0; (user = seqmap_next(&volume->users, &at));) {
+            struct home other = home_of_founder(view, user);
+
+            if (other.worker && other.worker != home.worker)
+                return (struct home){
+                    .is_blocked = true,
+                    .wait = {VIEW_WAIT_APART, other.worker->seq, .volume = home.wait.volume}};
+        }
     }
     return home;
 }

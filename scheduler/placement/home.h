@@ -18,6 +18,10 @@ struct home {
 /* Find the home of a held task of the group. Whether it has capacity is not checked. */
 struct home home_find(const struct view *view, const struct place_group *group);
 
+/* The same, but it is also blocked if another service may create one of the group's new volumes on
+ * another worker first. */
+struct home home_foresee(const struct view *view, const struct place_group *group);
+
 /* Place as many of the group's tasks on this worker as fit. */
 void home_place(struct view *view, const struct place_group *group, const struct shares *shares,
                 struct worker *worker, struct place_result *out);

@@ -25,6 +25,7 @@
 
 enum {
     FIRST_TASK_POLL_MS = 20, /* While another service places the first task on a volume. */
+    APART_POLL_MS = 5000,    /* Another service's volumes may move, or its deployment may change. */
     HEALTH_BATCH_MS = 50,    /* Tasks that become healthy within this time are handled together. */
     RETURN_POLL_MS = 1000,   /* A worker that has returned may be lost again before it reports. */
 };
@@ -396,7 +397,7 @@ static const char *initiator(const struct context *context)
 static void keep_held_tasks(struct context *context)
 {
     struct place_group group = place_group_of(context->primary, context->now_ms, 1);
-    struct home home = home_find(context->view, &group);
+    struct home home = home_foresee(context->view, &group);
     enum place_reason reason =
         home.worker
             ? filter_named_worker(context->view, &group, &context->service->shares, home.worker)
@@ -406,6 +407,8 @@ static void keep_held_tasks(struct context *context)
         return;
     waits_add(&context->waits, home.wait);
     context->next.stop_old_running = 0;
+    if (home.wait.reason == VIEW_WAIT_APART)
+        work_queue_add_at(context->view, context->service, context->now_ms + APART_POLL_MS);
 }
 
 static void stop(struct context *context)

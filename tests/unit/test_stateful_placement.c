@@ -146,6 +146,61 @@ TEST(a_task_waits_for_its_predecessor_to_free_the_worker_with_its_volume, .rows 
     ck_assert_uint_eq(world_on_worker(&world, service, 2), 1);
 }
 
+static const char *const volume_names[] = {"a", "new", "b"};
+
+/* Give a held service's primary deployment `count` of those volumes. */
+static void mount_volumes(struct world_service *held, size_t first, size_t count, size_t written)
+{
+    world_primary(held)->volumes =
+        (struct view_volumes){WORLD_CLUSTER, volume_names + first, count, written};
+    world_primary(held)->policy = VOLUMES_HOLD;
+    world_put_service(&world, held);
+}
+
+static void add_volume(uint64_t seq, uint64_t worker_seq, const char *user)
+{
+    view_put_volume(world.view,
+                    &(struct view_volume){seq, WORLD_CLUSTER, .name = volume_names[seq - 1]});
+    view_put_copy(world.view, seq, worker_seq, &(struct view_copy){.used_ms = 5, .service = user});
+}
+
+TEST(readers_go_to_the_data_and_not_to_their_own_empty_copy)
+{
+    add_volume(1, 1, "writer");
+    view_put_copy(world.view, 1, 2,
+                  &(struct view_copy){.started_empty = true, .used_ms = 6, .service = "s1"});
+    service = world_add_service(&world, 3, 256, 256);
+    mount_volumes(service, 0, 1, 0);
+    world_settle(&world);
+    ck_assert_uint_eq(world_on_worker(&world, service, 1), 3);
+}
+
+TEST(no_task_stops_for_a_new_volume_that_services_on_two_workers_would_share)
+{
+    struct world_service *pair[2];
+
+    for (size_t i = 0; i < 2; i++) {
+        pair[i] = world_add_service(&world, 1, 256, 256);
+        pair[i]->minimum = 0;
+        pair[i]->maximum = 100;
+        add_volume(2 * i + 1, i + 1, pair[i]->name);
+        mount_volumes(pair[i], 2 * i, 1, 1);
+    }
+    world_settle(&world);
+    for (size_t i = 0; i < 2; i++) {
+        world_add_revision(&world, pair[i], 256, 256);
+        mount_volumes(pair[i], i, 2, 2);
+    }
+    world_turn(&world);
+    world_turn(&world);
+    ck_assert_uint_eq(world.stopped, 0);
+    view_put_copy(world.view, 3, 2, NULL);
+    add_volume(3, 1, pair[1]->name);
+    world_pass(&world, MINUTE_MS);
+    ck_assert_uint_eq(world.stopped, 2);
+    ck_assert_uint_eq(world_on_worker(&world, pair[1], 1), 1);
+}
+
 /* ---- task groups */
 
 TEST(a_task_waits_for_the_group_that_it_must_run_beside)

@@ -608,6 +608,151 @@ TEST(a_connected_worker_is_not_replaced_by_its_standby_copy)
     ck_assert_refused_with("cannot restore");
 }
 
+/* ---- readers */
+
+#define READ(name) "{'sourceVolume':'" name "','containerPath':'/v','readOnly':true}"
+#define ANYWHERE   "{'key':'cais:volumes','value':'any'}"
+
+/* Add a service whose tasks 10 and 11 have started on empty copies of "data" on w2 and w3. */
+static void start_empty_elsewhere(const char *mount)
+{
+    scope(service_record_free) State__Service *service = NULL;
+
+    w.now_ms += 1000;
+    add_tagged_service("other", SHARED("data"), mount, "{'key':'cais:volumes','value':'prefer'}",
+                       10, W2);
+    service = service_of(2);
+    place_tasks(service->seq, service->primary_deployment_seq, 11, 1, W3);
+    has_store(W2, "data", GIB, "");
+    has_store(W3, "data", GIB, "");
+    ck_assert_copies("w1:present w2:present w3:present");
+    lead();
+}
+
+static void end_other_tasks(void)
+{
+    end_task(W2, 10);
+    end_task(W3, 11);
+}
+
+static bool is_lasting(unsigned id)
+{
+    scope(task_record_free) State__Task *task = task_of(id);
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+    bool result;
+
+    ck_assert_int_eq(table_task_definition(w.txn, task->family, task->revision, &definition), 0);
+    ck_assert_int_eq(
+        standby_is_lasting(w.txn, task, definition->spec, definition->spec->volumes[0], &result),
+        0);
+    return result;
+}
+
+TEST(a_reader_creates_a_volume_in_the_store_but_not_an_empty_copy_or_a_cache)
+{
+    add_tagged_service("first", SHARED("new"), READ("new"), ANYWHERE, 2, W2);
+    ck_assert(is_lasting(2));
+    add_tagged_service("second", SHARED("new"), READ("new"), ANYWHERE, 3, W3);
+    ck_assert(!is_lasting(3));
+    add_tagged_service("cache", SHARED("cache"), MOUNT("cache"), ANYWHERE, 4, W1);
+    add_service("third", SHARED("cache"), READ("cache"), 5, W1);
+    ck_assert(!is_lasting(5));
+}
+
+TEST(copies_that_started_empty_neither_displace_the_standby_copy_nor_block_a_failover, .rows = 2)
+{
+    const bool is_written = _i;
+
+    start_empty_elsewhere(is_written ? MOUNT("data") : READ("data"));
+    ck_assert(target_of("data") == W2 && standby_exists(data()));
+    lose_worker(W1);
+    ck_assert_contains(described(), "on w2 with `cais volumes restore data`");
+    call("RestoreVolume", "{'name':'data'}");
+    ck_assert_done();
+    stop_task(id_of(1), "locked");
+    lose_worker(W1);
+    end_other_tasks();
+    ck_assert(order_of(W2)->in_place && order_of(W2)->is_blank == !is_written);
+    complete_step_of("data");
+    ck_assert_copies(is_written ? "w1:superseded w2:present w3:superseded"
+                                : "w1:superseded w2:present w3:present");
+    lead();
+    ck_assert_uint_eq(data()->standby->source_seq, W2);
+    ck_assert(is_written || target_of("data") == W3);
+}
+
+TEST(a_drain_replaces_an_empty_copy_unless_a_task_could_write_to_it, .rows = 2)
+{
+    start_empty_elsewhere(_i ? MOUNT("data") : READ("data"));
+    drain(W1);
+    lead();
+    ck_assert_int_eq(data()->job != NULL, !_i);
+    if (!data()->job)
+        return;
+    complete_step_of("data");
+    end_task(W1, 1);
+    end_other_tasks();
+    complete_step_of("data");
+    ck_assert(order_of(W2)->in_place && order_of(W2)->is_blank);
+    complete_step_of("data");
+    ck_assert_copies("w1:removing w2:present w3:present");
+}
+
+TEST(a_move_that_loses_its_target_leaves_the_empty_copy_as_it_was)
+{
+    start_empty_elsewhere(READ("data"));
+    call("MoveVolume", "{'name':'data','worker':'w3'}");
+    run_until(STOP);
+    end_other_tasks();
+    run_until(INSTALL);
+    lose_worker(W3);
+    control_after(HOUR_MS);
+    ck_assert_ptr_null(data()->job);
+    call("BackupVolume", "{'name':'data'," PLAN "}");
+    ck_assert_done();
+    ck_assert_uint_eq(data()->job->source_seq, W1);
+}
+
+TEST(a_directory_that_a_new_worker_brings_is_not_taken_for_an_empty_copy)
+{
+    join(W4, "b", version_text, "");
+    add_tagged_service("other", SHARED("data"), READ("data"), ANYWHERE, 10, W4);
+    has_store(W4, "data", GIB, "");
+    call("MoveVolume", "{'name':'data','worker':'w4'}");
+    ck_assert_refused_with("both have a copy");
+}
+
+TEST(a_drain_moves_an_anchor_unless_its_service_writes_to_a_path_of_the_worker, .rows = 2)
+{
+    add_service("app", SHARED("app_cais-anchor") ",{'name':'path','host':{'sourcePath':'/srv'}}",
+                _i ? READ("app_cais-anchor") "," MOUNT("path") : READ("app_cais-anchor"), 2, W1);
+    has_store(W1, "app_cais-anchor data", GIB, "");
+    lead();
+    run_rounds(W1, "");
+    drain(W1);
+    lead();
+    ck_assert_int_eq(volume_named("app_cais-anchor")->job != NULL, !_i);
+}
+
+TEST(a_reader_does_not_prevent_an_automatic_failover, .rows = 2)
+{
+    scope(service_record_free) State__Service *service = NULL;
+
+    call("TagResource", "{'resourceArn':'arn:aws:ecs:us-east-1:000000000000:service/default/db',"
+                        "'tags':[{'key':'cais:failover-after','value':'5'}]}");
+    end_task(W1, 1);
+    service = service_of(1);
+    place_tasks(service->seq, service->primary_deployment_seq, 2, 1, W1);
+    w.now_ms += 1000;
+    add_tagged_service("reader", SHARED("data"), READ("data"), _i ? ANYWHERE : "", 3, W1);
+    end_task(W1, 2); /* As when its lease has expired. */
+    has_store(W1, "data", GIB, "");
+    lose_worker(W1);
+    w.now_ms += MINUTE_MS;
+    lead();
+    ck_assert_ptr_nonnull(data()->job);
+}
+
 /* ---- earlier states */
 
 TEST(a_return_takes_the_whole_group_to_the_newest_state_before_the_time)

@@ -1,6 +1,7 @@
 /* Test that apply gives a volume one writer, how the upgrade keeps others, and the failover tag. */
 #include "server/api/operator/doctor/upgrade.h"
 #include "server/api/volumes/policy.h"
+#include "server/model/task/task_phase.h"
 #include "tests/unit/volume_job_world.h"
 
 #define ARN             "arn:aws:ecs:us-east-1:000000000000:service/default/"
@@ -95,6 +96,31 @@ TEST(a_reader_and_a_service_without_tasks_are_no_writers)
     ck_assert_refused_with("that is the service db");
 }
 
+#define DAEMON(family)                                                                             \
+    "{'serviceName':'app','taskDefinition':'" family "','schedulingStrategy':'DAEMON'"
+
+TEST(a_daemon_writes_beside_a_single_writer_only_if_it_asks_to)
+{
+    call("CreateService", DAEMON("db") "}");
+    ck_assert_refused_with("cais:volumes=any");
+    call("CreateService", DAEMON("db") ",'tags':[" TAG("volumes", "any") "]}");
+    ck_assert_done();
+    call("UntagResource", "{'resourceArn':'" ARN "app','tagKeys':['cais:volumes']}");
+    ck_assert_refused_with("that is the service db");
+}
+
+TEST(a_single_writer_does_not_join_a_daemon_but_another_daemon_does)
+{
+    stop_db();
+    call("CreateService", DAEMON("db") "}");
+    ck_assert_done();
+    call("CreateService",
+         "{'serviceName':'b','taskDefinition':'db','schedulingStrategy':'DAEMON'}");
+    ck_assert_done();
+    call("UpdateService", "{'service':'db','desiredCount':1}");
+    ck_assert_refused_with("that is the service app");
+}
+
 TEST(sharing_cannot_end_while_there_are_several_writers)
 {
     tag("db", SHARING);
@@ -155,6 +181,17 @@ TEST(a_standalone_task_starts_empty_only_if_it_asks_to)
     ck_assert_uint_eq(w.result->n_task_ids, 1);
     start_task("db", W2, TAG("volumes", "any"));
     ck_assert_uint_eq(w.result->n_task_ids, 1);
+}
+
+TEST(a_reader_starts_empty_only_if_it_asks_to)
+{
+    define_user("reader", "data", ",'readOnly':true");
+    call("CreateService", "{'serviceName':'reader','taskDefinition':'reader','desiredCount':3}");
+    ck_assert(!place(OTHER, 2, W2));
+    ck_assert(place(OTHER, 2, W1));
+    ck_assert_contains(read_json("DescribeVolume", "{'name':'data'}"), "['db','reader']");
+    tag("reader", TAG("volumes", "prefer"));
+    ck_assert(place(OTHER, 3, W2));
 }
 
 TEST(no_task_is_placed_beside_a_wanted_writer)
@@ -240,6 +277,33 @@ TEST(the_upgrade_holds_a_service_or_tags_it_as_the_doctor_reports, .rows = ROWS(
     world_upgrade();
     ck_assert(changed(CHANGE_SERVICE, OTHER) || !old_services[_i].is_sole);
     ck_assert_policy(OTHER, old_services[_i].policy, old_services[_i].is_sole);
+}
+
+TEST(the_upgrade_holds_only_the_new_tasks_of_a_reader)
+{
+    scope(task_status_record_free) State__TaskStatus *status = NULL;
+
+    reopen_at_level_4();
+    define_user("app", "data", ",'readOnly':true");
+    call("CreateService", "{'serviceName':'app'," THREE "}");
+    ck_assert(place(OTHER, 2, W2));
+    ck_assert_foretold("that they read");
+    world_upgrade();
+    ck_assert(changed(CHANGE_SERVICE, OTHER));
+    status = status_of(2);
+    ck_assert(task_is_wanted(status));
+    ck_assert(!place(OTHER, 3, W3));
+}
+
+TEST(the_upgrade_tags_a_daemon_only_if_it_writes_beside_another_service, .rows = 2)
+{
+    reopen_at_level_4();
+    call("CreateService", "%s}", _i ? DAEMON("db") : DAEMON("app"));
+    ck_assert_foretold(_i ? "=any" : "");
+    world_upgrade();
+    ck_assert_policy(DB, VOLUMES_HOLD, true);
+    call("UpdateService", "{'service':'db','forceNewDeployment':true}");
+    ck_assert_done();
 }
 
 TEST(the_upgrade_stops_no_task_that_waits_for_its_successor)

@@ -30,6 +30,18 @@ static char *removal_of(const struct advice *advice, const Operator__VolumeCopy 
                       worker ? worker : "");
 }
 
+/* Return whether the other usable copies, if any, have all started empty. */
+static bool is_last_original(const Operator__Volume *volume, const Operator__VolumeCopy *copy,
+                             bool is_usable)
+{
+    int32_t others = volume->usable_count - is_usable;
+
+    for (size_t i = 0; i < volume->n_copies && !copy->started_empty; i++)
+        others -=
+            volume->copies[i]->started_empty && !text_equals(volume->copies[i]->state, "missing");
+    return others <= 0;
+}
+
 /* Return how to go on without a copy whose data is gone. A lost worker's tasks count as its users
  * until that worker is removed. The caller frees the result. */
 static char *recovery_of(const struct advice *advice, const Operator__VolumeCopy *copy,
@@ -39,7 +51,7 @@ static char *recovery_of(const struct advice *advice, const Operator__VolumeCopy
     const Operator__VolumeCopy *standby = volume->standby_copy;
     const bool is_lost = text_equals(copy->worker_state, "lost");
 
-    if (volume->usable_count <= is_usable && standby &&
+    if (is_last_original(volume, copy, is_usable) && standby &&
         !(volume->backup_plan &&
           standby_is_outdated((uint64_t)standby->current_at, (uint64_t)volume->backed_up_at))) {
         scope(text_free) char *age = volume_age_text(standby->current_at, advice->now_ms);

@@ -80,7 +80,8 @@ static int has_newer_copy(struct apply *a, const Volume__Copy *copy, bool *out)
 
     scan.reverse = true; /* The newest workers come first. */
     while (!*out && scan_next(&scan, &other))
-        *out = other->state == VOLUME__COPY_STATE__COPY_PRESENT && other->used_ms > copy->used_ms;
+        *out = other->state == VOLUME__COPY_STATE__COPY_PRESENT && !copy_is_blank(other) &&
+               other->used_ms > copy->used_ms;
     return err_up(scan.error);
 }
 

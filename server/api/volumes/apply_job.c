@@ -41,8 +41,9 @@ static int find_volume(struct apply *a, const char *name, const char *cluster, V
 
 /* ---- starting a job */
 
-/* A restore keeps the record that its target already has: that copy is replaced in place. The
- * record of a superseded copy stays too, so that it outlasts a job that fails. */
+/* A restore keeps the record that its target already has: that copy is replaced in place. So is a
+ * blank one in a move. The record of a superseded copy stays too, so that it outlasts a job that
+ * fails. */
 static int add_incoming_copy(struct apply *a, const Volume__Volume *volume)
 {
     Volume__Job *job = volume->job;
@@ -53,7 +54,8 @@ static int add_incoming_copy(struct apply *a, const Volume__Volume *volume)
     if (old && old->state == VOLUME__COPY_STATE__COPY_SUPERSEDED && job->from_state &&
         !job_is_return(job))
         message_set_text(&job->aside_name, volume_name_aside(volume->name, a->index));
-    if (r < 0 || (old && (job->kind != VOLUME__JOB_KIND__JOB_MOVE || *job->aside_name)))
+    if (r < 0 || (old && (job->kind != VOLUME__JOB_KIND__JOB_MOVE || *job->aside_name ||
+                          copy_is_blank(old))))
         return err_up(r);
     copy.volume_seq = volume->seq;
     copy.worker_seq = job->target_seq;

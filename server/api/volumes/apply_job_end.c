@@ -92,7 +92,7 @@ int job_end_unneeded(struct apply *a, Volume__Volume *volume)
 }
 
 /* Only a move's source is known to have nothing that the target lacks. A missing copy is superseded
- * too, because its disk may come back. */
+ * too, because its disk may come back. A blank copy stays with its readers. */
 static int supersede(struct apply *a, const Volume__Job *job, const struct site *site)
 {
     Volume__Copy *copy = site->copy;
@@ -100,7 +100,7 @@ static int supersede(struct apply *a, const Volume__Job *job, const struct site 
     if (site->is_removed || (copy->state == VOLUME__COPY_STATE__COPY_POOLED && !job->to_pool))
         return err_up(volume_copy_delete(a, copy));
     if (copy->state == VOLUME__COPY_STATE__COPY_REMOVING ||
-        copy->state == VOLUME__COPY_STATE__COPY_POOLED)
+        copy->state == VOLUME__COPY_STATE__COPY_POOLED || (copy_is_blank(copy) && !job->to_pool))
         return 0;
     copy->state = copy->worker_seq == job->source_seq ? VOLUME__COPY_STATE__COPY_REMOVING
                                                       : VOLUME__COPY_STATE__COPY_SUPERSEDED;
@@ -140,6 +140,7 @@ int job_switch(struct apply *a, Volume__Volume *volume, const struct sites *site
     target->size_bytes = size_bytes;
     target->measured_ms = a->now_ms;
     target->started_empty = false;
+    target->writes = newest ? newest->copy->writes : VOLUME__WRITES__WRITES_UNKNOWN;
     target->writes_without_lease = false;
     if (r == 0)
         r = volume_copy_put(a, target);

@@ -24,7 +24,7 @@ static int has_other_copy(struct txn *txn, const Volume__Copy *copy, bool *out)
     const Volume__Copy *other;
 
     while (!*out && scan_next(&scan, &other))
-        *out = other->worker_seq != copy->worker_seq && copy_is_usable(other);
+        *out = other->worker_seq != copy->worker_seq && copy_has_data(other);
     return err_up(scan.error);
 }
 

@@ -104,8 +104,8 @@ static int add_if_held(struct txn *txn, const struct volume_user *user, Operator
 
     if (r == 0)
         r = table_settings(txn, &settings);
-    if (r != 0 || policy_of_service(settings, service) != VOLUMES_HOLD ||
-        (!user->is_written && service_tags_of(service->spec).volumes != VOLUMES_HOLD))
+    if (r != 0 || (user->is_written ? policy_of_service(settings, service)
+                                    : policy_of_reader(settings, service)) != VOLUMES_HOLD)
         return r < 0 ? err_up(r) : 0;
     for (size_t i = 0; i < out->n_held_services; i++)
         if (strcmp(out->held_services[i], service->name) == 0)

@@ -94,7 +94,8 @@ static bool update_problem(Volume__Copy *copy, const Volume__Directory *director
 /* Placement records its own uses, so this finds the tasks that an older version placed. */
 static bool update_use(Volume__Copy *copy, const struct volume_user *user, uint64_t now_ms)
 {
-    if (!user || copy->state != PRESENT || (copy->used_ms != 0 && copy->used_ms >= user->since_ms))
+    if (!user || copy->state != PRESENT || !copy_records_use(copy, user->is_written) ||
+        (copy->used_ms != 0 && copy->used_ms >= user->since_ms))
         return false;
     copy->used_ms = now_ms > user->since_ms ? now_ms : user->since_ms;
     message_set_text(&copy->service, mem_string(user->service));
@@ -111,6 +112,7 @@ struct comparison {
     struct volume_users users;
     bool has_record[LIMIT_WORKER_VOLUMES]; /* For each directory. */
     size_t record_count;
+    bool is_first; /* The worker has not reported a store yet. */
     struct copy_edits *out;
 };
 
@@ -192,6 +194,12 @@ static int compare_record(void *context, struct txn *txn, uint64_t volume_seq)
     if (r < 0)
         return err_up(r);
     directory = match_directory(c, volume->name);
+    /* A worker that joins may get a reader before it has reported the data that it brings. */
+    if (directory && c->is_first && copy_is_blank(copy)) {
+        copy->writes = VOLUME__WRITES__WRITES_UNKNOWN;
+        add_edit(c->out, (struct copy_edit){.copy = steal(copy)});
+        return WALK_CONTINUE;
+    }
     if (copy->state == INCOMING || copy->changed_index > c->inventory->index ||
         (!directory && c->inventory->truncated))
         return WALK_CONTINUE;
@@ -229,7 +237,10 @@ int inventory_compare(struct txn *txn, const State__Worker *worker,
 
     if (r != 0 || cluster->status != STATE__CLUSTER_STATUS__CLUSTER_ACTIVE)
         return r < 0 ? err_up(r) : 0;
-    r = volume_users_of_worker(txn, worker->seq, &c.users);
+    r = table_has(txn, &volume_store_table, key_number(worker->seq));
+    c.is_first = r == TABLE_ABSENT;
+    if (r >= 0)
+        r = volume_users_of_worker(txn, worker->seq, &c.users);
     if (r == 0)
         r = table_volumes_of_worker(txn, worker->seq, compare_record, &c);
     if (r == 0)

@@ -52,7 +52,7 @@ static char *source_obstacle(const Volume__Job *job, const struct sites *sites)
     if (!source || !copy_is_usable(source->copy))
         return mem_string("no worker has its data: see `cais volumes show`, or restore a backup");
     for (size_t i = 0; i < sites->count; i++)
-        if (&sites->items[i] != source && copy_is_usable(sites->items[i].copy))
+        if (&sites->items[i] != source && copy_has_data(sites->items[i].copy))
             return mem_format(
                 "workers \"%s\" and \"%s\" both have a copy: check them with `cais "
                 "volumes show`, and delete an unwanted one with `cais volumes remove`",
@@ -60,13 +60,15 @@ static char *source_obstacle(const Volume__Job *job, const struct sites *sites)
     return job_worker_obstacle(source->worker, source->is_connected);
 }
 
-static char *replacement_obstacle(const struct sites *sites)
+/* A failover keeps what tasks wrote to a copy that started empty, so that is no obstacle to it. */
+static char *replacement_obstacle(const Volume__Job *job, const struct sites *sites)
 {
     if (sites->volume->pool_is_filled)
         return mem_string("the pool has a copy, which may be newer than the backup: pass --replace "
                           "to delete that copy and restore anyway");
     for (size_t i = 0; i < sites->count; i++)
-        if (sites->items[i].is_connected && copy_is_usable(sites->items[i].copy))
+        if (sites->items[i].is_connected && copy_has_data(sites->items[i].copy) &&
+            !(job->from_state && sites->items[i].copy->started_empty))
             return mem_format("worker \"%s\" is connected and has a copy, which may be newer than "
                               "the backup: pass --replace to restore anyway",
                               site_name(&sites->items[i]));
@@ -109,7 +111,7 @@ char *job_volume_obstacle(const Volume__Job *job, const struct sites *sites)
     if (job->kind != VOLUME__JOB_KIND__JOB_RESTORE)
         obstacle = job->from_pool ? pool_source_obstacle(job, sites) : source_obstacle(job, sites);
     else if (!job->replaces)
-        obstacle = replacement_obstacle(sites);
+        obstacle = replacement_obstacle(job, sites);
     if (!obstacle && job->needs_fence)
         obstacle = fence_obstacle(sites);
     if (!obstacle && job->to_pool)
@@ -135,6 +137,8 @@ bool job_awaits_outcome(const struct sites *sites)
     const Volume__Job *job = sites->volume->job;
     const struct site *target = sites_find(sites, job->target_seq);
 
+    if (target && copy_is_blank(target->copy)) /* Whichever data it has, it is not the volume. */
+        return false;
     return job->step == VOLUME__STEP__STEP_INSTALL && !job->to_pool && !*job->aside_name &&
            target && !target->is_removed &&
            target->copy->state != VOLUME__COPY_STATE__COPY_INCOMING;

@@ -56,10 +56,10 @@ static int add_plan(struct txn *txn, struct job_draft *draft,
     return err_up(r);
 }
 
-static uint64_t first_usable(const struct sites *sites)
+static uint64_t first_with_data(const struct sites *sites)
 {
     for (size_t i = 0; i < sites->count; i++)
-        if (copy_is_usable(sites->items[i].copy))
+        if (copy_has_data(sites->items[i].copy))
             return sites->items[i].copy->worker_seq;
     return 0;
 }
@@ -82,7 +82,7 @@ static int add_sites(struct txn *txn, struct job_draft *draft, struct sites *out
     if (r < 0 || draft->problem)
         return err_up(r);
     if (draft->job->kind != VOLUME__JOB_KIND__JOB_RESTORE)
-        draft->job->source_seq = first_usable(out);
+        draft->job->source_seq = first_with_data(out);
     job_draft_refuse(draft, job_volume_obstacle(draft->job, out));
     return 0;
 }

@@ -69,7 +69,7 @@ static char *copy_obstacle(const struct search *search, const struct site *site)
         return mem_format("worker \"%s\" is still deleting an old copy: try again when `cais "
                           "volumes show` no longer lists it",
                           site_name(site));
-    if (search->job->kind == VOLUME__JOB_KIND__JOB_MOVE && copy_is_usable(site->copy))
+    if (search->job->kind == VOLUME__JOB_KIND__JOB_MOVE && copy_has_data(site->copy))
         return mem_format("it is already on worker \"%s\"", site_name(site));
     return NULL;
 }
@@ -140,7 +140,7 @@ static char *candidate_obstacle(const struct search *search, const struct candid
         volume_is_pooled(search->sites->volume))
         obstacle = pool_worker_obstacle(worker);
     /* The tasks of a usable copy are there already, and use the capacity that they need. */
-    if (obstacle || (site && copy_is_usable(site->copy)) || uses_pool(search, worker))
+    if (obstacle || (site && copy_has_data(site->copy)) || uses_pool(search, worker))
         return obstacle;
     /* No other worker has that state, and the volume can be moved on afterwards. */
     if (search->job->from_state && search->job->kind == VOLUME__JOB_KIND__JOB_RESTORE &&

@@ -57,7 +57,7 @@ static int add_holders(const struct reader *reader, const char *name, struct seq
     }
     scan = scan_prefix(reader->txn, &volume_copy_table, key_number(other->seq));
     while (scan_next(&scan, &copy))
-        if (copy_is_usable(copy))
+        if (copy_has_data(copy))
             seq_set_add(set, copy->worker_seq);
     return err_up(scan.error);
 }

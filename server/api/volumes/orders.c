@@ -67,6 +67,7 @@ static int read_in_place(struct txn *txn, const Volume__Volume *volume, Volume__
     order->aside_name = mem_string(volume->job->aside_name);
     order->in_place =
         r == 0 && copy->state != VOLUME__COPY_STATE__COPY_INCOMING && !*order->aside_name;
+    order->is_blank = r == 0 && copy_is_blank(copy);
     return r < 0 ? err_up(r) : 0;
 }
 

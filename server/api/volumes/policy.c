@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "server/api/ecs/service/service.h"
 #include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
@@ -58,8 +59,7 @@ enum service_volumes policy_of_service(const State__Settings *settings,
     bool is_single =
         service->desired_count <= 1 && (service->maximum_percent <= 100 || tags.exclusive);
 
-    if (spec && spec->has_scheduling_strategy &&
-        spec->scheduling_strategy == ECS__SCHEDULING_STRATEGY__VALUE__DAEMON)
+    if (daemon_requested(spec))
         return VOLUMES_ANY;
     if (tags.volumes != VOLUMES_DEFAULT)
         return tags.volumes;
@@ -67,19 +67,25 @@ enum service_volumes policy_of_service(const State__Settings *settings,
                                                                       : VOLUMES_PREFER;
 }
 
+enum service_volumes policy_of_reader(const State__Settings *settings,
+                                      const State__Service *service)
+{
+    const struct service_tags tags = service_tags_of(service->spec);
+
+    if (tags.members || daemon_requested(service->spec))
+        return VOLUMES_ANY;
+    if (tags.volumes != VOLUMES_DEFAULT)
+        return tags.volumes;
+    return is_guarded(settings, service) ? VOLUMES_HOLD : VOLUMES_PREFER;
+}
+
 enum service_volumes policy_of_tasks(const State__Settings *settings, const State__Service *service,
                                      const struct mounted *mounted)
 {
-    struct service_tags tags;
-
     if (mounted->count == 0)
         return VOLUMES_ANY;
-    if (mounted->written_count > 0)
-        return policy_of_service(settings, service);
-    tags = service_tags_of(service->spec);
-    if (tags.members || policy_of_service(settings, service) == VOLUMES_ANY)
-        return VOLUMES_ANY;
-    return tags.volumes == VOLUMES_HOLD ? VOLUMES_HOLD : VOLUMES_PREFER;
+    return mounted->written_count > 0 ? policy_of_service(settings, service)
+                                      : policy_of_reader(settings, service);
 }
 
 enum service_volumes policy_of_standalone(const State__Settings *settings, struct service_tags tags)
@@ -101,6 +107,12 @@ bool policy_is_sole_writer(const State__Settings *settings, const State__Service
 bool policy_is_sole_standalone(const State__Settings *settings, struct service_tags tags)
 {
     return !tags.shares && policy_of_standalone(settings, tags) == VOLUMES_HOLD;
+}
+
+bool policy_is_untagged_daemon(const State__Service *service)
+{
+    return daemon_requested(service->spec) &&
+           service_tags_of(service->spec).volumes == VOLUMES_DEFAULT;
 }
 
 uint32_t policy_failover_ms(const State__Service *service)

@@ -24,6 +24,10 @@ void mounted_of(const State__TaskDefinition *definition, struct mounted *out);
 enum service_volumes policy_of_service(const State__Settings *settings,
                                        const State__Service *service);
 
+/* The same for a service whose tasks only read their shared volumes. */
+enum service_volumes policy_of_reader(const State__Settings *settings,
+                                      const State__Service *service);
+
 /* Return the policy for those of its tasks that mount these volumes. If there are none,
  * `settings` may be NULL. */
 enum service_volumes policy_of_tasks(const State__Settings *settings, const State__Service *service,
@@ -37,6 +41,9 @@ enum service_volumes policy_of_standalone(const State__Settings *settings,
  * volumes that it writes: it has not asked to share them. A volume has at most one. */
 bool policy_is_sole_writer(const State__Settings *settings, const State__Service *service);
 bool policy_is_sole_standalone(const State__Settings *settings, struct service_tags tags);
+
+/* Return whether it is a DAEMON service that has not asked to write beside a sole writer. */
+bool policy_is_untagged_daemon(const State__Service *service);
 
 /* Return the service's cais:failover-after, which is also its new tasks' lease; or 0. */
 uint32_t policy_failover_ms(const State__Service *service);

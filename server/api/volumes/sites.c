@@ -60,8 +60,7 @@ const struct site *sites_newest(const struct sites *sites)
     for (size_t i = 0; i < sites->count; i++) {
         const Volume__Copy *copy = sites->items[i].copy;
 
-        if ((copy_is_usable(copy) || copy->state == VOLUME__COPY_STATE__COPY_MISSING) &&
-            (!newest || copy->used_ms > newest->copy->used_ms))
+        if (copy_is_holder(copy) && (!newest || copy->used_ms > newest->copy->used_ms))
             newest = &sites->items[i];
     }
     return newest;

@@ -35,7 +35,7 @@ static inline void sites_fini_scoped(struct sites *sites)
 /* Return the site on this worker, or NULL. */
 struct site *sites_find(const struct sites *sites, uint64_t worker_seq);
 
-/* Return the site whose copy was used last, among the usable and missing ones; or NULL. */
+/* Return the site whose copy was used last, among those that are holders; or NULL. */
 const struct site *sites_newest(const struct sites *sites);
 
 /* Return the user of the site's copy that follows `after`, the first if that is NULL; or NULL. */

@@ -61,5 +61,31 @@ static inline bool volume_is_pooled(const Volume__Volume *volume)
 /* Return whether a task may be placed on this copy. */
 bool copy_is_usable(const Volume__Copy *copy);
 
+/* Return whether the copy started empty, and has had only readers. It then has none of the volume's
+ * data, and the real copy may replace it. */
+static inline bool copy_is_blank(const Volume__Copy *copy)
+{
+    return copy->started_empty && copy->writes == VOLUME__WRITES__WRITES_NONE;
+}
+
+static inline bool copy_has_data(const Volume__Copy *copy)
+{
+    return copy_is_usable(copy) && !copy_is_blank(copy);
+}
+
+/* Return whether the copy has the volume's data, or had it until its directory went missing. */
+static inline bool copy_is_holder(const Volume__Copy *copy)
+{
+    return copy_has_data(copy) ||
+           (copy->state == VOLUME__COPY_STATE__COPY_MISSING && !copy_is_blank(copy));
+}
+
+/* Return whether a task's use is recorded as the copy's last. A held writer finds its copy by that
+ * record, and a failover finds the writer, so a reader does not overwrite it. */
+static inline bool copy_records_use(const Volume__Copy *copy, bool is_written)
+{
+    return is_written || copy->writes != VOLUME__WRITES__WRITES_SOME;
+}
+
 /* Return whether a job needs the volume's tasks to stop, and no others to start. */
 bool volume_is_locked(const Volume__Volume *volume);

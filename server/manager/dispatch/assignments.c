@@ -564,20 +564,6 @@ static int add_volume_if_known(struct txn *txn, const State__Task *task, const c
     return 0;
 }
 
-static int add_if_lasting(const struct assembly *all, const State__Task *task,
-                          const Ecs__Volume *volume, const char *name,
-                          Worker__Assignment *assignment)
-{
-    scope(service_record_free) State__Service *service = NULL;
-    int r = task->service_seq ? table_service(all->dispatch->turn->txn, task->service_seq, &service)
-                              : 0;
-
-    if (r >= 0 && !settings_are_before(all->settings, LEVEL_STANDBYS) &&
-        standby_is_wanted(volume, service))
-        ADD(assignment, lasting_volumes, mem_string(name));
-    return r < 0 ? err_up(r) : 0;
-}
-
 /* Fill in the assignment's lists of volumes. Reads nothing if `definition` has no shared volume. A
  * task that does not find one of them fails instead of starting on an empty directory. */
 static int existing_volumes_add(const struct assembly *all, const State__Task *task,
@@ -588,6 +574,7 @@ static int existing_volumes_add(const struct assembly *all, const State__Task *t
 
     for (size_t i = 0; definition && i < definition->n_volumes && r == 0; i++) {
         scope(text_free) char *member = NULL, *name = NULL;
+        bool is_lasting = false;
 
         if (!volume_is_shared(definition->volumes[i]) ||
             volume_use(definition, definition->volumes[i]) == VOLUME_UNUSED)
@@ -595,8 +582,11 @@ static int existing_volumes_add(const struct assembly *all, const State__Task *t
         member = task_member_name(task);
         name = volume_stored_name(definition, definition->volumes[i], member);
         r = add_volume_if_known(all->dispatch->turn->txn, task, name, assignment);
-        if (r == 0 && volume_use(definition, definition->volumes[i]) == VOLUME_WRITTEN)
-            r = add_if_lasting(all, task, definition->volumes[i], name, assignment);
+        if (r == 0 && !settings_are_before(all->settings, LEVEL_STANDBYS))
+            r = standby_is_lasting(all->dispatch->turn->txn, task, definition,
+                                   definition->volumes[i], &is_lasting);
+        if (is_lasting)
+            ADD(assignment, lasting_volumes, mem_string(name));
     }
     return err_up(r);
 }

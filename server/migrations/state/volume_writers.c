@@ -18,22 +18,26 @@
 enum treatment {
     UNCHANGED, /* It was held already, and stopped its old task first. */
     HELD,
+    HELD_READER,
     TAGGED_PREFER,
     TAGGED_SHARE,
+    TAGGED_ANY,
+    UNTAGGED_DAEMON,
     ON_FARGATE,
 };
 
-/* A service that writes to shared volumes, and would become their sole writer. */
+/* A service that would become the sole writer of shared volumes, or may meet one, or only reads. */
 struct writer {
     uint64_t seq;
     enum treatment alone, with_others;
-    bool has_others;
+    bool has_others, has_volumes;
 };
 
 /* One writer's use of one volume. */
 struct use {
     char *key; /* CLUSTER/VOLUME */
     size_t writer_index;
+    bool is_daemon;
 };
 
 struct survey {
@@ -107,11 +111,12 @@ static int add_uses(struct survey *survey, const State__Service *service,
         table_task_definition(survey->txn, deployment->family, deployment->revision, &definition);
 
     mounted_of(definition, &mounted);
+    writer->has_volumes |= mounted.count > 0;
     for (size_t i = 0; i < mounted.written_count && r == 0; i++) {
         survey->uses = mem_resize(survey->uses, survey->use_count + 1, sizeof *survey->uses);
         survey->uses[survey->use_count++] =
             (struct use){mem_format("%" PRIu64 "/%s", service->cluster_seq, mounted.names[i]),
-                         survey->writer_count};
+                         survey->writer_count, daemon_requested(service->spec)};
         r = visit_writers(survey->txn, service->cluster_seq, mounted.names[i], note_standalone,
                           writer);
     }
@@ -138,6 +143,18 @@ static void choose_treatments(const struct survey *survey, const State__Service 
         writer->alone = writer->with_others = ON_FARGATE;
 }
 
+static void add_writer(struct survey *survey, struct writer writer)
+{
+    survey->writers = mem_resize(survey->writers, survey->writer_count + 1, sizeof writer);
+    survey->writers[survey->writer_count++] = writer;
+}
+
+static bool is_new_held_reader(const State__Service *service)
+{
+    return service_tags_of(service->spec).volumes == VOLUMES_DEFAULT &&
+           !daemon_requested(service->spec) && !service_is_fargate(service->spec);
+}
+
 static int add_service(void *context, const State__Service *service)
 {
     struct survey *survey = context;
@@ -151,35 +168,41 @@ static int add_service(void *context, const State__Service *service)
     int r;
 
     if (service->status != STATE__SERVICE_STATUS__SERVICE_ACTIVE || !service->spec ||
-        daemon_requested(service->spec) || tags.members || tags.volumes == VOLUMES_PREFER ||
-        tags.volumes == VOLUMES_ANY)
+        tags.members || tags.volumes == VOLUMES_PREFER || tags.volumes == VOLUMES_ANY)
         return WALK_CONTINUE;
     while (scan_next(&scan, &deployment)) {
         writer.has_others |= awaits_successor(service, deployment);
         scan.error = add_uses(survey, service, deployment, &writer);
     }
+    if (survey->use_count == first_use && writer.has_volumes && is_new_held_reader(service))
+        add_writer(survey, (struct writer){.seq = service->seq, .alone = HELD_READER});
     if (scan.error < 0 || survey->use_count == first_use)
         return err_up(scan.error);
+    if (daemon_requested(service->spec)) {
+        add_writer(survey, (struct writer){service->seq, .alone = UNTAGGED_DAEMON,
+                                           .with_others = TAGGED_ANY});
+        return WALK_CONTINUE;
+    }
     r = table_get(survey->txn, &scaling_table, key_number(service->seq), &scaling);
     if (r < 0)
         return err_up(r);
     writer.has_others |= service->desired_count > 1 || writers_overlap(service->spec) ||
                          (scaling && scaling->max_capacity > 1);
     choose_treatments(survey, service, &writer);
-    survey->writers = mem_resize(survey->writers, survey->writer_count + 1, sizeof writer);
-    survey->writers[survey->writer_count++] = writer;
+    add_writer(survey, writer);
     return WALK_CONTINUE;
 }
 
 static int compare_uses(const void *left, const void *right)
 {
     const struct use *a = left, *b = right;
-    int order = strcmp(a->key, b->key);
+    int order = strcmp(a->key, b->key) ?: a->is_daemon - b->is_daemon;
 
     return order ?: (a->writer_index > b->writer_index) - (a->writer_index < b->writer_index);
 }
 
-/* Services without tasks count too, since they may be started together again. */
+/* Services without tasks count too, since they may be started together again. Daemons are sorted
+ * last, and leave the other writer as it is. */
 static int survey_services(struct survey *survey)
 {
     int r = table_services(survey->txn, 0, 0, add_service, survey);
@@ -187,10 +210,15 @@ static int survey_services(struct survey *survey)
     if (r < 0 || survey->use_count == 0)
         return err_up(r);
     qsort(survey->uses, survey->use_count, sizeof *survey->uses, compare_uses);
-    for (const struct use *use = survey->uses + 1; use < survey->uses + survey->use_count; use++)
-        if (use->writer_index != use[-1].writer_index && strcmp(use->key, use[-1].key) == 0)
-            survey->writers[use->writer_index].has_others =
-                survey->writers[use[-1].writer_index].has_others = true;
+    for (const struct use *first = survey->uses, *use = first + 1;
+         use < survey->uses + survey->use_count; use++) {
+        if (strcmp(use->key, first->key) != 0)
+            first = use;
+        if (use->writer_index == first->writer_index || first->is_daemon)
+            continue;
+        survey->writers[use->writer_index].has_others = true;
+        survey->writers[first->writer_index].has_others |= !use->is_daemon;
+    }
     return 0;
 }
 
@@ -276,7 +304,11 @@ static int treat(struct apply *a, const struct writer *writer)
         return r > 0 ? err_new(-EUCLEAN) : err_up(r);
     if (treatment == TAGGED_PREFER || treatment == TAGGED_SHARE)
         return err_up(add_tag(a, service, treatment == TAGGED_SHARE ? "share" : "prefer"));
-    return treatment == ON_FARGATE ? 0 : err_up(hold_where_it_runs(a, service->service));
+    if (treatment == TAGGED_ANY)
+        return err_up(add_tag(a, service, "any"));
+    if (treatment == ON_FARGATE || treatment == UNTAGGED_DAEMON)
+        return 0;
+    return err_up(hold_where_it_runs(a, service->service));
 }
 
 int keep_volumes_writers(struct apply *a)
@@ -313,6 +345,16 @@ static int report(const struct upgrade_search *search, enum treatment treatment)
 int find_new_sole_writers(struct upgrade_search *search)
 {
     return err_up(report(search, HELD));
+}
+
+int find_held_readers(struct upgrade_search *search)
+{
+    return err_up(report(search, HELD_READER));
+}
+
+int find_sharing_daemons(struct upgrade_search *search)
+{
+    return err_up(report(search, TAGGED_ANY));
 }
 
 int find_preferring_writers(struct upgrade_search *search)

@@ -13,6 +13,8 @@ int keep_volumes_writers(struct apply *a);
 
 /* For upgrade_changes: the services that get each treatment. */
 int find_new_sole_writers(struct upgrade_search *search);
+int find_held_readers(struct upgrade_search *search);
+int find_sharing_daemons(struct upgrade_search *search);
 int find_preferring_writers(struct upgrade_search *search);
 int find_sharing_writers(struct upgrade_search *search);
 int find_fargate_writers(struct upgrade_search *search);

@@ -22,6 +22,7 @@ struct search {
     uint64_t service_seq; /* Of the new writer, or 0. */
     uint64_t worker_seq;  /* Where its task is placed. 0: this checks a request. */
     const struct mounted *mounted;
+    bool is_daemon; /* The new writer is a DAEMON service, and may meet others of that kind. */
     /* What was found. `rival` is valid until the command ends. */
     const char *volume, *rival;
     bool is_own; /* It is a task of the same service. */
@@ -107,6 +108,13 @@ static const char *written_by_both(const struct mounted *own, const struct mount
     return NULL;
 }
 
+static bool is_rival(const struct search *search, const State__Service *service)
+{
+    if (policy_is_untagged_daemon(service))
+        return !search->is_daemon && service->status == STATE__SERVICE_STATUS__SERVICE_ACTIVE;
+    return service->desired_count > 0 && policy_is_sole_writer(search->settings, service);
+}
+
 static int search_service(void *context, const State__Service *service)
 {
     struct search *search = context;
@@ -114,8 +122,7 @@ static int search_service(void *context, const State__Service *service)
     struct mounted mounted;
     int r;
 
-    if (service->seq == search->service_seq || service->desired_count == 0 ||
-        !policy_is_sole_writer(search->settings, service))
+    if (service->seq == search->service_seq || !is_rival(search, service))
         return WALK_CONTINUE;
     r = table_service_definition(search->a->txn, service, &definition);
     if (r < 0)
@@ -141,8 +148,8 @@ static int refuse_rival(struct search *search, const char *kind)
     return apply_refuse(search->a, COMMAND__ERROR_CODE__ERROR_INVALID_PARAMETER,
                         "The volume %.128s can have one writer, and that is %s. Stop it first, or "
                         "mount the volume with readOnly. If both can write at once, give this %s "
-                        "the tag " SHARE_TAG ".",
-                        search->volume, search->rival, kind);
+                        "the tag " VOLUMES_TAG "=%s.",
+                        search->volume, search->rival, kind, search->is_daemon ? "any" : "share");
 }
 
 bool writers_overlap(const Ecs__CreateServiceRequest *spec)
@@ -198,6 +205,12 @@ static int check_definition(const struct claim *claim, const State__TaskDefiniti
     const State__Service *service = claim->service;
     struct apply *a = claim->a;
     struct mounted mounted;
+    struct search search = {a,
+                            claim->settings,
+                            service->cluster_seq,
+                            service->seq,
+                            .mounted = &mounted,
+                            .is_daemon = policy_is_untagged_daemon(service)};
     int r;
 
     mounted_of(definition, &mounted);
@@ -210,6 +223,8 @@ static int check_definition(const struct claim *claim, const State__TaskDefiniti
             "On Fargate a task may find the volume %.128s empty. Run the service on the cluster's "
             "own workers, or accept that with the tag " VOLUMES_TAG "=any.",
             mounted.names[0]);
+    if (search.is_daemon)
+        return out_up(refuse_rival(&search, "service"));
     if (!policy_is_sole_writer(claim->settings, service))
         return 0;
     if (writers_overlap(service->spec))
@@ -218,11 +233,7 @@ static int check_definition(const struct claim *claim, const State__TaskDefiniti
                             "deployment controller and the ROLLING strategy. If two revisions can "
                             "write at once, set the tag " SHARE_TAG ".",
                             mounted.names[0]);
-    if (claim->count == 0)
-        return 0;
-    return out_up(refuse_rival(&(struct search){a, claim->settings, service->cluster_seq,
-                                                service->seq, .mounted = &mounted},
-                               "service"));
+    return claim->count == 0 ? 0 : out_up(refuse_rival(&search, "service"));
 }
 
 /* Deployments that are being replaced start no tasks, unless revisions overlap. */

@@ -3,7 +3,8 @@
  *
  * A service counts as that writer while its desired count is above 0, and a standalone task until
  * it is told to stop. Requests that would add a second one are refused. Placements are checked too,
- * because desired counts and definitions also change without a request.
+ * because desired counts and definitions also change without a request. A DAEMON service needs a
+ * tag to write beside such a writer.
  */
 #pragma once
 

@@ -91,8 +91,7 @@ static int find_holder(struct apply *a, const Volume__Volume *volume, uint64_t o
 
     *out_worker_seq = 0;
     while (*out_worker_seq == 0 && scan_next(&scan, &copy))
-        if ((copy_is_usable(copy) || copy->state == VOLUME__COPY_STATE__COPY_MISSING) &&
-            copy->worker_seq != own_seq)
+        if (copy_is_holder(copy) && copy->worker_seq != own_seq)
             *out_worker_seq = copy->worker_seq;
     return err_up(scan.error);
 }
@@ -324,6 +323,7 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
     const char *name = uses->mounted.names[index];
     scope(volume_record_free) Volume__Volume *volume = NULL;
     scope(copy_record_free) Volume__Copy *copy = NULL;
+    const bool writes = index < uses->mounted.written_count;
     uint64_t holder_seq = 0;
     int r;
 
@@ -331,7 +331,7 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
         return 0;
     r = volume_get_or_add(a, task->cluster_seq, name, &volume);
     if (r == 0 && volume_is_pooled(volume))
-        return err_up(claim_pool(a, uses, task, volume, index < uses->mounted.written_count));
+        return err_up(claim_pool(a, uses, task, volume, writes));
     if (r == 0)
         r = table_get_or_new(a->txn, &volume_copy_table, key_numbers(volume->seq, task->worker_seq),
                              &copy);
@@ -344,6 +344,8 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
     }
     if (r == 0 && holder_seq != 0 && uses->service)
         r = report_empty(a, uses->service, task, name, holder_seq, copy->volume_seq == 0);
+    if (!apply_is_before(a, LEVEL_STANDBYS) && (writes || (is_new && copy->volume_seq == 0)))
+        copy->writes = writes ? VOLUME__WRITES__WRITES_SOME : VOLUME__WRITES__WRITES_NONE;
     if (copy->volume_seq == 0) {
         copy->volume_seq = volume->seq;
         copy->worker_seq = task->worker_seq;
@@ -354,8 +356,10 @@ static int claim(struct apply *a, const struct uses *uses, const State__Task *ta
     if (index < uses->mounted.written_count && !apply_is_before(a, LEVEL_STANDBYS))
         copy->is_cache = !standby_is_wanted(uses->mounted.volumes[index],
                                             uses->service ? uses->service->service : NULL);
-    copy->used_ms = a->now_ms;
-    text_set(&copy->service, uses->service ? uses->service->service->name : "");
+    if (copy_records_use(copy, writes)) {
+        copy->used_ms = a->now_ms;
+        text_set(&copy->service, uses->service ? uses->service->service->name : "");
+    }
     return err_up(r < 0 ? r : volume_copy_put(a, copy));
 }
 

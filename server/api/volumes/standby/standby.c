@@ -1,9 +1,9 @@
 #include "server/api/volumes/standby/standby.h"
 
 #include "proto/limits/volumes.h"
+#include "server/api/ecs/tables.h"
 #include "server/api/render.h"
 #include "server/api/state/tables.h"
-#include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/policy.h"
 #include "server/base/text.h"
 #include "server/migrations/state/levels.h"
@@ -20,6 +20,35 @@ bool standby_is_wanted(const Ecs__Volume *volume, const State__Service *service)
         return false;
     /* A lab's encrypted volume is outside the store, where its copy would be plain. */
     return !volume_is_cache(volume) && !text_ends_with(volume->name, LAB_ENCRYPTED);
+}
+
+/* A reader may create the volume before its writer starts, and then keeps it in use. So its own
+ * service does not matter. The states of an empty copy would pass for the volume's. */
+static int is_lasting_for_reader(struct txn *txn, const State__Task *task,
+                                 const Ecs__Volume *volume, bool *out)
+{
+    scope(volume_record_free) Volume__Volume *record = NULL;
+    scope(copy_record_free) Volume__Copy *copy = NULL;
+    int r = table_volume_by_name(txn, task->cluster_seq, volume->name, &record);
+
+    if (r == 0)
+        r = table_get(txn, &volume_copy_table, key_numbers(record->seq, task->worker_seq), &copy);
+    *out = copy && !copy->is_cache && !copy->started_empty && standby_is_wanted(volume, NULL);
+    return r < 0 ? err_up(r) : 0;
+}
+
+int standby_is_lasting(struct txn *txn, const State__Task *task,
+                       const Ecs__RegisterTaskDefinitionRequest *definition,
+                       const Ecs__Volume *volume, bool *out)
+{
+    scope(service_record_free) State__Service *service = NULL;
+    int r;
+
+    if (volume_use(definition, volume) != VOLUME_WRITTEN)
+        return err_up(is_lasting_for_reader(txn, task, volume, out));
+    r = task->service_seq ? table_service(txn, task->service_seq, &service) : 0;
+    *out = r >= 0 && standby_is_wanted(volume, service);
+    return r < 0 ? err_up(r) : 0;
 }
 
 bool standby_is_needed(const Volume__Volume *volume, const Volume__Copy *copy,
@@ -135,22 +164,36 @@ struct consent {
     bool is_refused;
 };
 
-/* A held task on a lost worker stays live until its lease has expired, so a volume without users
- * has no writer, unless that had no lease. The tasks of other services are given up while they may
- * still run. */
+/* A held task on a lost worker stays live until its lease has expired, so a volume without live
+ * writers has none, unless one had no lease. The tasks of other services are given up while they
+ * may still run, which is harmless if they only read. */
 static int add_service_consent(struct txn *txn, uint64_t service_seq, struct consent *consent)
 {
     scope(service_record_free) State__Service *service = NULL;
+    scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
     enum service_volumes volumes;
+    struct mounted mounted;
     int r = table_service(txn, service_seq, &service);
 
-    if (r != 0)
+    if (r != 0 || (r = table_service_definition(txn, service, &definition)) < 0)
         return r > 0 ? 0 : err_up(r);
+    mounted_of(definition, &mounted);
     volumes = service_tags_of(service->spec).volumes;
     if (policy_failover_ms(service) > consent->delay_ms)
         consent->delay_ms = policy_failover_ms(service);
-    consent->is_refused |= volumes == VOLUMES_PREFER || volumes == VOLUMES_ANY;
+    if (!definition || mounted.written_count > 0)
+        consent->is_refused |= volumes == VOLUMES_PREFER || volumes == VOLUMES_ANY;
     return 0;
+}
+
+static bool has_live_writer(const struct sites *sites)
+{
+    for (size_t i = 0; i < sites->count; i++)
+        for (const struct volume_user *user = NULL;
+             (user = site_user(sites, &sites->items[i], user));)
+            if (user->is_written)
+                return true;
+    return false;
 }
 
 /* A copy that was behind before its source was lost would cost far more than was asked for. */
@@ -176,7 +219,7 @@ static int add_volume_consent(struct txn *txn, uint64_t volume_seq, struct conse
     if (r != 0)
         return r > 0 ? 0 : err_up(r);
     source = sites_find(&sites, volume->standby->source_seq);
-    consent->is_refused |= job_blocking_user(&sites) || !source || !source->worker ||
+    consent->is_refused |= has_live_writer(&sites) || !source || !source->worker ||
                            site_may_still_write(&sites, source) || source->worker->silent_ms == 0 ||
                            !was_current(volume, source->worker);
     return 0;

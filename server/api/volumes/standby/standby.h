@@ -12,6 +12,11 @@ enum { STANDBY_CURRENT_MS = 90 * 1000 };
  * is NULL for a standalone task. */
 bool standby_is_wanted(const Ecs__Volume *volume, const State__Service *service);
 
+/* Get whether the task's worker should keep a shared volume that the task mounts in its store. */
+int standby_is_lasting(struct txn *txn, const State__Task *task,
+                       const Ecs__RegisterTaskDefinitionRequest *definition,
+                       const Ecs__Volume *volume, bool *out);
+
 /* Return whether a copy should have a standby copy. `users` are those of its worker. */
 bool standby_is_needed(const Volume__Volume *volume, const Volume__Copy *copy,
                        const struct volume_users *users);

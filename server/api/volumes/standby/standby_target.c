@@ -2,11 +2,14 @@
 
 #include <string.h>
 
+#include "server/api/ecs/tables.h"
 #include "server/api/operator/tables.h"
 #include "server/api/render.h"
 #include "server/api/volumes/job_checks.h"
 #include "server/api/volumes/job_ties.h"
 #include "server/api/volumes/move_draft.h"
+#include "server/base/text.h"
+#include "server/model/task/volume.h"
 #include "storage/record.h"
 
 enum {
@@ -79,6 +82,46 @@ static void note_standby(struct search *search, Volume__Volume *volume, uint64_t
     search->present_bytes = weight;
 }
 
+/* A task that starts empty beside the standby copy does not displace it. */
+static bool excludes_worker(const Volume__Volume *volume, const Volume__Copy *copy)
+{
+    return copy_has_data(copy) && !(copy->started_empty && volume->standby &&
+                                    volume->standby->target_seq == copy->worker_seq);
+}
+
+static bool writes_host_path(const Ecs__RegisterTaskDefinitionRequest *spec)
+{
+    for (size_t i = 0; spec && i < spec->n_volumes; i++)
+        if (volume_directory(spec->volumes[i]) &&
+            volume_use(spec, spec->volumes[i]) == VOLUME_WRITTEN)
+            return true;
+    return false;
+}
+
+/* Compose mounts its anchor in services that write to a path of their worker. A move would leave
+ * those files behind. */
+static int check_anchor(struct search *search, const Volume__Volume *volume)
+{
+    const struct seq_set *services = &search->ties.services;
+    int r = 0;
+
+    if (!text_ends_with(volume->name, "_cais-anchor"))
+        return 0;
+    for (size_t i = 0; i < services->count && r >= 0 && !search->obstacle; i++) {
+        scope(service_record_free) State__Service *service = NULL;
+        scope(task_definition_record_free) State__TaskDefinition *definition = NULL;
+
+        r = table_service(search->txn, services->items[i], &service);
+        if (r == 0)
+            r = table_service_definition(search->txn, service, &definition);
+        if (r == 0 && writes_host_path(definition->spec))
+            search->obstacle =
+                mem_format("service \"%.64s\" writes to a path of its worker, which has no copy",
+                           service->name);
+    }
+    return r < 0 ? err_up(r) : 0;
+}
+
 static int add_volume(struct search *search, uint64_t volume_seq)
 {
     scope(volume_record_free) Volume__Volume *volume = NULL;
@@ -94,7 +137,7 @@ static int add_volume(struct search *search, uint64_t volume_seq)
     if (r != 0 || !source)
         return r < 0 ? err_up(r) : 0;
     for (size_t i = 0; i < sites.count; i++)
-        if (copy_is_usable(sites.items[i].copy))
+        if (excludes_worker(volume, sites.items[i].copy))
             seq_set_add(&search->usable, sites.items[i].copy->worker_seq);
         else if (sites.items[i].copy->state == VOLUME__COPY_STATE__COPY_SUPERSEDED)
             seq_set_add(&search->superseded, sites.items[i].copy->worker_seq);
@@ -104,7 +147,7 @@ static int add_volume(struct search *search, uint64_t volume_seq)
             &sites);
     search->size_bytes += source->copy->size_bytes;
     note_standby(search, volume, source->copy->size_bytes);
-    return 0;
+    return err_up(check_anchor(search, volume));
 }
 
 /* ---- one worker */

@@ -612,11 +612,13 @@ void plan_hold(const struct compose_plan *plan, struct plan_service *service)
 {
     json_t *request = holder_of(plan, service)->request;
 
-    if (json_object_size(service->shared_volumes) == 0 || service->is_daemon)
+    if (json_object_size(service->shared_volumes) == 0 ||
+        (service->is_daemon && !service->writes_data))
         return;
     if (!array_find(value_at(request, "tags"), "key", VOLUMES_TAG))
-        append_packed(request, "tags", "{s:s, s:s}", "key", VOLUMES_TAG, "value", "hold");
-    if (asks_to_share(plan, service))
+        append_packed(request, "tags", "{s:s, s:s}", "key", VOLUMES_TAG, "value",
+                      service->is_daemon ? "any" : "hold");
+    if (!service->is_daemon && asks_to_share(plan, service))
         set_text(array_find(value_at(request, "tags"), "key", VOLUMES_TAG), "value", "share");
 }
 

@@ -38,9 +38,9 @@ static int is_lasting_volume(struct txn *txn, const Volume__Volume *volume, bool
 
     *out = volume_is_pooled(volume) && volume->pool_is_filled;
     while (scan_next(&scan, &copy)) {
-        if (only && copy_is_usable(copy))
+        if (only && copy_has_data(copy))
             return 0;
-        if (copy_is_usable(copy))
+        if (copy_has_data(copy))
             only = scan_take(&scan);
     }
     if (scan.error < 0 || !only || only->is_cache ||

@@ -104,7 +104,7 @@ static int is_to_be_source(const struct source *source, const Volume__Volume *vo
     const Volume__Copy *copy;
 
     while (scan_next(&scan, &copy)) {
-        if (!copy_is_usable(copy) && copy->state != VOLUME__COPY_STATE__COPY_MISSING)
+        if (!copy_is_holder(copy))
             continue;
         if (volume->standby && volume->standby->source_seq == copy->worker_seq) {
             newest_seq = copy->worker_seq;

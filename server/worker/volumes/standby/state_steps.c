@@ -122,10 +122,12 @@ static char *keep_replaced(const struct step *step)
         return rename_superseded(step);
     if (!step->order->in_place || lstat(step->volume_path, &st) < 0)
         return NULL;
-    if (!snapshot_store_has_volume(dir, name))
-        return mem_string("the volume's present data cannot be kept, since it is not in its "
-                          "worker's store: it moves in when its tasks next start");
-    return last_state_keep(dir, name, step->volume_path);
+    if (snapshot_store_has_volume(dir, name))
+        return last_state_keep(dir, name, step->volume_path);
+    if (step->order->is_blank)
+        return NULL;
+    return mem_string("the volume's present data cannot be kept, since it is not in its "
+                      "worker's store: it moves in when its tasks next start");
 }
 
 /* Create JOB/data, unless JOB/state says of which state it is already. */
