@@ -124,7 +124,7 @@ def test_services_that_share_data_share_a_worker(lab, project, tmp_path):
                    "both": box(volumes=["one:/1:ro", "./two:/2:ro"], depends_on=["a", "b"]), "reader": box(volumes=[f"{tmp_path}/host/in:/h:ro"])},
                   volumes={"one": None})
     risks = project.up()["risks"]
-    assert sum("is down until" in risk for risk in risks) == 5 and sum("its data is only on" in risk for risk in risks) >= 2, risks
+    assert sum("is down until" in risk for risk in risks) == 5 and any(risk.startswith("host ") and "its data is only on" in risk for risk in risks), risks
     project.shell("a", "echo 1 >/1/x")
     project.shell("b", "echo 2 >/2/x")
     assert project.shell("both", "cat /1/x /2/x") == "1\n2"

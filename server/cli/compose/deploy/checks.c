@@ -99,6 +99,7 @@ static void check_data(struct deploy *deploy)
     volumes_check_owners(deploy, volumes);
     volumes_note_deleted(deploy, volumes);
     check_sizes(deploy, volumes);
+    volumes_check_together(deploy, volumes);
     foreach_member (secret, deploy->plan->external_secrets)
         if (!call_unless(deploy, "*NotFoundException", SECRETS "DescribeSecret", "{s:s}",
                          "SecretId", secret.key) &&

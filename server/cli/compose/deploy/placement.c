@@ -209,7 +209,7 @@ static json_t *find_candidates(struct trial *trial, const struct plan_service *s
                                json_t *needs)
 {
     struct project *project = trial->deploy->project;
-    const char *home = text_at(volumes_home(trial->volumes, service), "worker");
+    const char *home = text_at(volumes_home(project, trial->volumes, service), "worker");
     json_t *held = array_find(trial->workers, NAME, home);
     json_t *candidates = held ? pool_pack(project, "[O]", held) : trial->workers;
     const char *which = held ? pool_format(project, " with its volume (%s)", home) : "";

@@ -131,7 +131,11 @@ bool volume_is_in_pool(const json_t *described);
 void volumes_place(struct deploy *deploy);
 
 /* Return the copy of a volume that holds the service, or NULL if there is none yet. */
-const json_t *volumes_home(json_t *volumes, const struct plan_service *service);
+const json_t *volumes_home(struct project *project, json_t *volumes,
+                           const struct plan_service *service);
+
+/* Refuse volumes on different workers that services link, since one of those could not start. */
+void volumes_check_together(struct deploy *deploy, json_t *volumes);
 
 void volumes_remove(struct deploy *deploy, json_t *names);
 

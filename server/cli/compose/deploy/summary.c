@@ -150,15 +150,29 @@ static json_t *pool_writer_risk(struct deploy *deploy, const struct plan_service
         service->name, zone);
 }
 
-static json_t *held_risk(const struct plan_service *service, json_t *volumes, const json_t *home)
+/* Return whether the service writes to a path of its worker, or a volume without a standby copy. */
+static bool has_uncopied_data(const struct plan_service *service, json_t *volumes)
 {
+    foreach_item (point, value_at(service->container, "mountPoints"))
+        if (json_is_false(value_at(point, "readOnly")) &&
+            value_at(array_find(value_at(service->definition, "volumes"), "name",
+                                text_at(point, "sourceVolume")),
+                     "host.sourcePath"))
+            return true;
     foreach_member (name, service->shared_volumes) {
         const char *standby = text_at(array_find(volumes, "name", name.key), "standby");
 
         if (json_is_true(name.value) && (!standby || text_equals(standby, "none")))
-            return json_sprintf("%s is down until %s returns: its data is only on %s",
-                                service->name, text_at(home, "zone"), text_at(home, "worker"));
+            return true;
     }
+    return false;
+}
+
+static json_t *held_risk(const struct plan_service *service, json_t *volumes, const json_t *home)
+{
+    if (has_uncopied_data(service, volumes))
+        return json_sprintf("%s is down until %s returns: its data is only on %s", service->name,
+                            text_at(home, "zone"), text_at(home, "worker"));
     if (value_at(service->model, "x-cais-failover"))
         return json_sprintf(
             "%s continues from a standby copy if %s is lost, without its newest writes",
@@ -170,7 +184,7 @@ static json_t *held_risk(const struct plan_service *service, json_t *volumes, co
 static void add_service_risks(struct deploy *deploy, const struct plan_service *service,
                               json_t *tasks, json_t *volumes, json_t *risks)
 {
-    const json_t *home = volumes_home(volumes, service);
+    const json_t *home = volumes_home(deploy->project, volumes, service);
     const char *zone = only_zone(tasks);
     const bool writes_pool = writes_volume(service, volumes, true);
 

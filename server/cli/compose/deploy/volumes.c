@@ -16,17 +16,80 @@ bool volume_is_in_pool(const json_t *described)
     return text_at(described, "copies.0.poolDirectory") != NULL;
 }
 
-const json_t *volumes_home(json_t *volumes, const struct plan_service *service)
+/* Return those copies of a volume that may hold its services. */
+static json_t *homes_of(struct project *project, const json_t *described)
 {
-    foreach_member (name, service->is_daemon ? NULL : service->shared_volumes) {
-        const json_t *described = array_find(volumes, "name", name.key);
+    json_t *homes = pool_pack(project, "[]");
 
-        foreach_item (copy, volume_is_in_pool(described) ? NULL : value_at(described, "copies"))
-            if (!text_equals(text_at(copy, "state"), "superseded") &&
-                !text_equals(text_at(copy, "state"), "incoming"))
-                return copy;
-    }
+    foreach_item (copy, volume_is_in_pool(described) ? NULL : value_at(described, "copies"))
+        if (text_in_list(text_at(copy, "state") ?: "",
+                         (const char *const[]){"claimed", "present", "missing", NULL}) &&
+            (!json_is_true(value_at(copy, "startedEmpty")) || value_at(copy, "heldServices.0")))
+            json_array_append(homes, copy);
+    return homes;
+}
+
+const json_t *volumes_home(struct project *project, json_t *volumes,
+                           const struct plan_service *service)
+{
+    foreach_member (name, service->is_daemon ? NULL : service->shared_volumes)
+        foreach_item (home, homes_of(project, array_find(volumes, "name", name.key)))
+            return home;
     return NULL;
+}
+
+/* ---- volumes that must be on one worker */
+
+/* Add a volume and all that services link it to, except caches, which a task can leave. */
+static void add_linked(const struct compose_plan *plan, const char *name, json_t *linked)
+{
+    if (json_object_get(linked, name) ||
+        value_at(json_object_get(plan->named_volumes, name), "isCache"))
+        return;
+    set_add(linked, name);
+    foreach_service (service, plan)
+        foreach_member (other, json_object_get(service->volumes, name) ? service->volumes : NULL)
+            add_linked(plan, other.key, linked);
+}
+
+static void check_linked(struct deploy *deploy, const struct plan_service *service, json_t *linked,
+                         json_t *volumes)
+{
+    const char *first = NULL, *home = NULL;
+
+    foreach_item (volume, volumes) {
+        const json_t *homes = homes_of(deploy->project, volume);
+        const char *name = text_at(volume, "name");
+        const char *worker = text_at(json_array_get(homes, 0), "worker");
+
+        if (!json_object_get(linked, name) || !worker || json_array_size(homes) > 1)
+            continue;
+        if (!home) {
+            first = name;
+            home = worker;
+        } else if (strcmp(worker, home) != 0) {
+            project_error(deploy->project, project_origin(deploy->project, service->model, NULL),
+                          "services that share volumes must run on one worker, but %s is on %s and "
+                          "%s is on %s: first run `cais volumes move %s %s`",
+                          first, home, name, worker, name, home);
+        }
+    }
+}
+
+void volumes_check_together(struct deploy *deploy, json_t *volumes)
+{
+    json_t *checked = pool_pack(deploy->project, "{}");
+
+    foreach_service (service, deploy->plan)
+        foreach_member (name, service->volumes) {
+            json_auto_t *linked = json_object();
+
+            if (json_object_get(checked, name.key))
+                continue;
+            add_linked(deploy->plan, name.key, linked);
+            check_linked(deploy, service, linked, volumes);
+            json_object_update(checked, linked);
+        }
 }
 
 /* ---- the pool */
