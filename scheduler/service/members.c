@@ -253,11 +253,20 @@ static bool has_successor(const struct round *round, const struct task *task)
     return next.home.worker || !task->worker->leaving || fits_elsewhere(round, &next);
 }
 
+/* A task that fails its own checks is marked as leaving, also within its grace period. */
+static bool must_leave(const struct round *round, const struct task *task)
+{
+    if (task->leaving && task->unhealthy && !has_failed(round, task))
+        return task->worker->leaving && task->deployment->policy != VOLUMES_HOLD;
+    return task_leaves(task);
+}
+
 static bool is_outdated(const struct round *round, const struct task *task)
 {
     const struct deployment *primary = round->service->primary;
 
-    return (task->deployment != primary || task_leaves(task)) && primary->rollout != DEPLOY_FAILED;
+    return (task->deployment != primary || must_leave(round, task)) &&
+           primary->rollout != DEPLOY_FAILED;
 }
 
 /* Return why the member should be stopped now, or NULL. The caller frees the result. A forced stop

@@ -53,6 +53,20 @@ TEST(unhealthy_members_are_replaced_one_by_one_after_their_grace_period)
     ck_assert_uint_eq(world_running(&world, service), 3);
 }
 
+/* Without a load balancer, the view has such a task as leaving. */
+TEST(a_member_that_fails_its_own_checks_stays_for_its_grace_period)
+{
+    run_members();
+    world.tasks[0].started_ms = world.now_ms;
+    world.tasks[0].leaving = true;
+    world_report_health(&world, &world.tasks[0], false);
+    world_settle(&world);
+    ck_assert_uint_eq(world.stopped, 0);
+    world.now_ms += GRACE_MS;
+    world_settle(&world);
+    ck_assert_uint_eq(world.stopped, 1);
+}
+
 TEST(a_member_leaves_a_draining_worker_only_when_another_has_room)
 {
     uint64_t drained;
