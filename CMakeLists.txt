@@ -129,6 +129,7 @@ layer(cli server/cli net encryption system api storage proto PkgConfig::UV PkgCo
 target_compile_options(cli PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>) # It waits for managers; -O2 takes twice as long to compile.
 layer(lab "server/lab;server/migrations/lab" worker cli net system proto PkgConfig::UV PkgConfig::MICROHTTPD)
 include(deploy/cmake/console.cmake)
+include(deploy/cmake/member.cmake)
 include(deploy/cmake/preload.cmake)
 include(deploy/cmake/scripts.cmake)
 layer(setup server/setup manager worker lab cli)

@@ -15,7 +15,8 @@ set(preload_bytes ${PROJECT_BINARY_DIR}/generated/preload.c)
 add_custom_command(
     OUTPUT ${preload_bytes}
     COMMAND ${CMAKE_COMMAND} -DINPUT=$<TARGET_FILE:preload> -DOUTPUT=${preload_bytes}
-            -P ${PROJECT_SOURCE_DIR}/deploy/cmake/embed_preload.cmake
-    DEPENDS preload ${PROJECT_SOURCE_DIR}/deploy/cmake/embed_preload.cmake
+            -DHEADER=server/lab/disks_clocks/defect_files.h -DNAME=defect_library
+            -P ${PROJECT_SOURCE_DIR}/deploy/cmake/embed_binary.cmake
+    DEPENDS preload ${PROJECT_SOURCE_DIR}/deploy/cmake/embed_binary.cmake
     VERBATIM)
 target_sources(lab PRIVATE ${preload_bytes})

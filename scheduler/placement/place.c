@@ -102,6 +102,7 @@ static char *flags_hint(const char *missing)
         {"ecs.capability.firelens.", runc},
         {CONNECT_ATTRIBUTE, runc},
         {CHANNEL_ATTRIBUTE, runc},
+        {CHANNEL_PROGRAM_ATTRIBUTE, runc},
         {"cais.privileged", "--privileged"},
         {"ecs.capability.env-files.s3", "--environment-files (or the managers' --s3)"},
         {"cais.allow-host-paths", "--allow-host-paths"},

@@ -19,7 +19,6 @@
 #include "server/model/logs/firelens.h"
 #include "server/model/network/worker_groups.h"
 #include "server/model/task/attributes.h"
-#include "server/model/task/channel.h"
 #include "server/model/task/docker_labels.h"
 #include "server/model/task/fault_injection.h"
 #include "server/model/task/quantity.h"
@@ -40,6 +39,7 @@
 #include "server/worker/network/public/public_settings.h"
 #include "server/worker/network/routes/overlay.h"
 #include "server/worker/oci/oci.h"
+#include "server/worker/runtime/channel_files.h"
 #include "server/worker/volumes/encrypted_disk.h"
 #include "server/worker/volumes/task_disk.h"
 
@@ -179,10 +179,14 @@ static void add_balancer(struct worker_options *out)
 /* These come last, so that they displace no other attribute at the limit. */
 static void add_task_features(struct worker_options *out)
 {
+    char version[CHANNEL_VERSION_SIZE];
+
     if (!out->oci)
         return;
+    channel_program_version(channel_program, version);
     add_built_in(out, SECRET_ARCHIVES_ATTRIBUTE, NULL);
     add_built_in(out, CHANNEL_ATTRIBUTE, NULL);
+    add_built_in(out, CHANNEL_PROGRAM_ATTRIBUTE, version);
     add_built_in(out, DOCKER_LABELS_ATTRIBUTE, NULL);
     if (task_disk_is_offered())
         add_built_in(out, VOLUME_SIZE_ATTRIBUTE, NULL);

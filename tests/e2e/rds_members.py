@@ -1,4 +1,4 @@
-"""Three members of a replicated DB instance without Cais: the script runs in three directories, and a test plays the managers.
+"""Three members of a replicated DB instance without Cais: the members' program runs in three directories, and a test plays the managers.
 
 Each member has its own processes, as in a container. The programs are this machine's PostgreSQL, or those in $E2E_POSTGRES.
 """
@@ -18,7 +18,7 @@ import harness
 from harness import wait_until
 
 SOURCES = harness.ROOT / "server/services/rds/manager"
-FILES = ("common", "postgres", "member_engine", "member_log", "member_jobs", "member")
+MEMBER = pathlib.Path(harness.CAIS).with_name("cais-member")
 PROGRAMS = pathlib.Path(os.environ.get("E2E_POSTGRES") or max(pathlib.Path("/usr/lib/postgresql").glob("*/bin"), default="/nonexistent"))
 ISOLATED = ("/usr/bin/unshare", "--pid", "--ipc", "--fork", "--mount-proc", "--kill-child")
 PASSWORD = "it's $(a) `b` \\n%s;--'"
@@ -29,13 +29,15 @@ def missing():
     """Return why members cannot run here, or None."""
     if not (PROGRAMS / "postgres").exists():
         return "no PostgreSQL (deploy/install-deps --gallery)"
+    if not MEMBER.exists():
+        return "no cais-member beside $CAIS, which is not in a build directory"
     return "no namespaces" if os.geteuid() != 0 or subprocess.run([*ISOLATED, "true"], stderr=subprocess.DEVNULL).returncode else None
 
 
 def certificate(authority="ours"):
     """Return the variables of a certificate for all members, which is its own CA."""
     made = subprocess.check_output(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
-                                    "-addext", "subjectAltName=" + ",".join(f"DNS:{HOSTS}{number}" for number in range(3)), "-keyout", "-"],
+                                    "-addext", "subjectAltName=" + ",".join(f"DNS:test-{number}" for number in range(3)), "-keyout", "-"],
                                    text=True, stderr=subprocess.DEVNULL)
     key, end, public = made.partition("-----END PRIVATE KEY-----\n")
     return {"RDS_KEY": key + end, "RDS_CERTIFICATE": public, "RDS_AUTHORITY": public, "RDS_AUTHORITY_ID": authority}
@@ -50,7 +52,7 @@ class Member:
     def __init__(self, group, number):
         self.group, self.number, self.host = group, number, f"{HOSTS}{number}"
         self.root = group.root / str(number)
-        self.volume, self.channel, self.log = self.root / "volume", self.root / "channel", self.root / "log"
+        self.volume, self.channel, self.log = self.root / "volume", self.root / "run/cais/member", self.root / "log"
         self.data = self.volume / "live/db"
         self.volume.mkdir(parents=True)
         self.process = None
@@ -58,25 +60,32 @@ class Member:
         self.variables = {
             "CAIS_MEMBER": str(number), "RDS_HOME": str(self.volume), "RDS_ORIGIN": "new", "RDS_USER": "postgres", "RDS_DATABASE": "",
             "RDS_PASSWORD": PASSWORD, "RDS_PASSWORD_VERSION": "first", "RDS_GENERATION": "1", "RDS_REPLICATION_PASSWORD": "a:b\\c'd e",
-            "RDS_PORT": str(group.port), "RDS_LISTEN": self.host, "RDS_SERVICE": "", "PATH": group.path, **group.certificate}
+            "RDS_PORT": str(group.port), "RDS_LISTEN": self.host, "RDS_SERVICE": "test", "RDS_ROOT": str(self.root), "PATH": str(PROGRAMS),
+            **group.certificate}
 
-    def command(self, *words):
-        text = "".join((SOURCES / f"{name}.sh").read_text() for name in FILES)
-        paths = {"/tmp": f"{self.root}/tmp", "/rds/volume": str(self.volume), "/run/cais/member": str(self.channel), "$RDS_SERVICE-": HOSTS}
-        text = re.sub("|".join(map(re.escape, paths)), lambda found: paths[found.group()], re.sub(r"(?m)^ *#.*\n", "", text))
-        return {"args": [*ISOLATED, shutil.which("sh", path=self.group.path), "-c", 'eval "$RDS_SCRIPT"; "$@"', "rds", *words],
-                "env": self.variables | {"RDS_SCRIPT": text}, "cwd": "/"}
+    def command(self, *options):
+        """Its PATH has only PostgreSQL's programs."""
+        with_hosts = ("/bin/sh", "-c", '/bin/mount --bind "$0" /etc/hosts && exec "$@"', self.group.root / "hosts")
+        return {"args": [*ISOLATED, *with_hosts, MEMBER, "run", *options], "env": self.variables, "cwd": "/"}
+
+    def run_script(self, *words):
+        """Call a function of the scripts for snapshots and the archive."""
+        text = "".join((SOURCES / f"{name}.sh").read_text() for name in ("common", "postgres", "archive"))
+        paths = {"/tmp": f"{self.root}/tmp", "/rds/volume": str(self.volume)}
+        text = re.sub("|".join(paths), lambda found: paths[found.group()], text)
+        subprocess.run(["sh", "-c", text + '"$@"', "rds", *words], env=self.variables | {"PATH": f"{PROGRAMS}:/usr/sbin:/usr/bin"}, cwd="/", check=True)
 
     def start(self, order=None):
         """Start a new task, with the group's order or with this one."""
-        for directory in (self.root / "tmp", self.channel):
+        for directory in (self.root / "tmp", self.root / "var/run/postgresql", self.channel):
             shutil.rmtree(directory, ignore_errors=True)
-            directory.mkdir()
-            directory.chmod(0o1777)
+            directory.mkdir(parents=True)
+            directory.chmod(0o777)
         os.mkfifo(self.channel / "wake")
+        (self.channel / "wake").chmod(0o666)
         self.send(self.group.order if order is None else order)
         with self.log.open("a") as log:
-            self.process = subprocess.Popen(**self.command("member", *self.options), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(**self.command(*self.options), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def send(self, order):
         (self.channel / "next").write_text(order + "\n")
@@ -85,7 +94,7 @@ class Member:
             wake.write("\n")
 
     def processes(self, title=""):
-        """Return the pids of the member's processes with this in their title, the script's first."""
+        """Return the pids of the member's processes with this in their title, the program's first."""
         found, pending = [], [self.process.pid]
         while pending:
             pid = pending.pop(0)
@@ -117,7 +126,7 @@ class Member:
         expected = {"term": str(self.group.term), "state": state, **more}
 
         def matching():
-            assert self.process.poll() is None, "the script has ended"
+            assert self.process.poll() is None, "the program has ended"
             report = self.report()
             assert report.get("problem") != "unreadable-log"
             return expected.items() <= report.items() and report
@@ -126,8 +135,23 @@ class Member:
         except AssertionError as error:
             raise AssertionError(f"{error}; it reports {self.report()}\n{self.log.read_text()[-3000:]}") from None
 
+    @contextlib.contextmanager
+    def wrapping(self, name, script):
+        """Let its next tasks run a shell script instead of one of PostgreSQL's programs, which is $real there."""
+        folder = self.root / "bin"
+        folder.mkdir(exist_ok=True)
+        for program in PROGRAMS.iterdir():
+            text = script if program.name == name else 'exec $real "$@"'
+            (folder / program.name).write_text(f"#!/bin/sh\nreal={program} PATH=$PATH:/usr/bin\n{text}\n")
+            (folder / program.name).chmod(0o755)
+        self.variables["PATH"] = str(folder)
+        try:
+            yield
+        finally:
+            self.variables["PATH"] = str(PROGRAMS)
+
     def connect(self, password=PASSWORD, **options):
-        connection = psycopg2.connect(host=self.host, port=self.group.port, user="postgres", password=password, **options)
+        connection = psycopg2.connect(**{"host": self.host, "port": self.group.port, "user": "postgres", "password": password} | options)
         connection.autocommit = True
         return contextlib.closing(connection)
 
@@ -146,24 +170,15 @@ class Member:
 
 
 class Group:
-    def __init__(self, busybox=False):
+    def __init__(self):
         self.root = pathlib.Path(tempfile.mkdtemp(prefix="members-"))  # The user postgres cannot enter pytest's directories.
         self.root.chmod(0o755)
-        self.path = f"{PROGRAMS}:{self.install_busybox() if busybox else '/usr/sbin:/usr/bin'}"
+        (self.root / "hosts").write_text("127.0.0.1 localhost\n" + "".join(f"{HOSTS}{number} test-{number}\n" for number in range(3)))
         with socket.create_server((f"{HOSTS}0", 0)) as probe:
             self.port = probe.getsockname()[1]
         self.certificate = certificate()
         self.members = [Member(self, number) for number in range(3)]
         self.term, self.voters, self.primary, self.order = 0, "", self.members[0], "term=0 primary=0 voters= authority=ours"
-
-    def install_busybox(self):
-        """The programs of the official Alpine image."""
-        programs = self.root / "bin"
-        programs.mkdir()
-        subprocess.run(["busybox", "--install", "-s", programs], check=True)
-        (programs / "gosu").write_text(f'#!/bin/sh\nshift\nexec {shutil.which("chroot")} --userspec=postgres / "$@"\n')
-        (programs / "gosu").chmod(0o755)
-        return programs
 
     def close(self):
         for member in self.running():

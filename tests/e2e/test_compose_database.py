@@ -138,6 +138,7 @@ def test_an_unchanged_project_changes_nothing_and_is_shown(shop):
 def test_exec_enters_the_primary_and_restart_restarts_the_members(shop):
     query = ("exec", "db", "sh", "-c", "cat /proc/[0-9]*/cmdline; true")  # Only a primary has a WAL writer.
     assert "walwriter" in shop.run(*query)
+    assert "visits" in shop.run("exec", "db", "pg_dump", "-U", "shop-owner", "orders")
     started = shop.sql("SELECT pg_postmaster_start_time()")
     shop.run("restart", "db")
     shop.visitor.wait_served()

@@ -133,6 +133,9 @@ def test_an_available_instance_serves_queries_with_its_settings(site):
     with pytest.raises(psycopg2.OperationalError, match="password authentication failed"):
         site.sql("pg", "select 1", "another password")
     site.sql("pg", "create table kept as select 7")
+    site.sql("pg", "copy (select where false) to program 'mkdir /tmp/space'")
+    with pytest.raises(psycopg2.Error, match="pg_tblspc.*Permission denied"):
+        site.sql("pg", "create tablespace history location '/tmp/space'")
     logs = site.lab.client(service="logs")
     wait_until("the log is exported", lambda: "ready to accept" in str(logs.filter_log_events(logGroupName="/aws/rds/instance/pg/postgresql")))
     assert "$(a)" not in str(site.lab.client(service="cloudtrail").lookup_events()) + str(site.ecs.describe_task_definition(taskDefinition=site.service("pg")))

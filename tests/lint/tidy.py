@@ -18,7 +18,7 @@ SKIPPED = {"build", ".git", "__pycache__", ".pytest_cache"}
 # These move directories, logs and links, or files that are written piece by piece.
 RENAMES = (
     "storage/files/", "storage/metrics/part.c", "server/cli/commands/cmd_backup.c", "server/lab/disks_clocks/cmd_container.c",
-    "server/lab/cmd_order.c", "server/manager/features/backups/", "server/setup/files.c",
+    "server/lab/cmd_order.c", "server/manager/features/backups/", "server/services/rds/member/volume.c", "server/setup/files.c",
     "server/system/tar_unpack.c", "server/worker/images/", "server/worker/logs/log_file.c", "server/worker/network/network_record.c",
     "server/worker/network/network_subnet.c", "server/worker/runtime/", "server/worker/supervisor/message_file.c", "tests/",
 )
@@ -27,7 +27,7 @@ FORKS = (
     "server/cli/commands/cmd_storage.c", "server/lab/network/processes/", "server/worker/files/unpack.c", "server/worker/images/image_unpack.c",
     "server/worker/images/image_source.c", "server/worker/lease/lease_guard.c",
     "server/worker/network/connect/connect_proxy.c", "server/worker/oci/pause_process.c", "server/worker/remote/exec_process.c",
-    "server/worker/remote/control_client.c",
+    "server/worker/remote/control_client.c", "server/services/rds/member/job.c",
     "server/worker/supervisor/", "server/worker/users/task_users_check.c", "server/worker/volumes/file_systems.c",
     "server/worker/volumes/jobs/step.c", "server/worker/volumes/standby/children.c", "tests/",
 )
@@ -90,7 +90,7 @@ COPIES = (
 # A C file outside these is built by no target.
 BUILT = re.compile(
     r"(proto|scheduler|storage|server/(base|model|cron|sigv4|linearizability|system|encryption|net|machine_checks|policy|api|consensus|manager|worker|lab|setup|cli"
-    r"|services/\w+/(api|manager)|migrations/(model|state|worker|lab)))/(\w+/)*\w+\.c|server/main\.c"
+    r"|services/\w+/(api|manager)|services/rds/member|migrations/(model|state|worker|lab)))/(\w+/)*\w+\.c|server/main\.c"
     r"|tests/unit/(test_\w+|main|idle_clock|mark_once)\.c|tests/fuzz/(fuzz_\w+|replay)\.c|tests/(sim|sim/replication|bench|bench/queue|filter|interop|crash|history|next|sanitizer)/\w+\.c"
 )
 MANAGER = re.compile(r"server/(consensus|manager|services/\w+/manager)/")

@@ -120,12 +120,13 @@ static inline void allow_snapshots(void)
     change("UpdateSettings", "'set':[{'name':'rds-backups','value':'/backups'}]");
 }
 
-static inline void join_worker(unsigned number, char *zone, char *attribute_name)
+static inline void join_worker_with(unsigned number, char *zone, char *attribute_name, char *value)
 {
     Command__RegisterWorker worker = COMMAND__REGISTER_WORKER__INIT;
     Ecs__Attribute attribute = ECS__ATTRIBUTE__INIT, *attributes = &attribute;
 
     attribute.name = attribute_name;
+    attribute.value = value;
     worker.id = worker.name = id_of(number);
     worker.cluster = "default";
     worker.zone = zone;
@@ -134,6 +135,11 @@ static inline void join_worker(unsigned number, char *zone, char *attribute_name
     worker.session = worker.n_attributes = 1;
     worker.attributes = &attributes;
     APPLY(REGISTER_WORKER, register_worker, &worker);
+}
+
+static inline void join_worker(unsigned number, char *zone, char *attribute_name)
+{
+    join_worker_with(number, zone, attribute_name, NULL);
 }
 
 static inline void tear_down(void)

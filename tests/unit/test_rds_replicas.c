@@ -1,4 +1,6 @@
 /* Tests replicated instances without engines. tests/sim/replication tests their elections. */
+#include <inttypes.h>
+
 #include "server/model/doctor/findings.h"
 #include "server/model/efs/efs_volume.h"
 #include "server/model/task/interruption.h"
@@ -97,12 +99,17 @@ static void lose_member(int number, char *reason)
     decide();
 }
 
-static void join_zones(unsigned count)
+static void join_with_program(unsigned number, char *version)
 {
     static char *const zones[] = {"us-east-1a", "us-east-1b", "us-east-1c"};
 
+    join_worker_with(number + 1, zones[number], CHANNEL_PROGRAM_ATTRIBUTE, version);
+}
+
+static void join_zones(unsigned count)
+{
     for (unsigned i = 0; i < count; i++)
-        join_worker(i + 1, zones[i], CHANNEL_ATTRIBUTE);
+        join_with_program(i, NULL);
 }
 
 static void set_up(void)
@@ -292,6 +299,26 @@ TEST(a_full_disk_or_a_forced_failover_starts_a_switchover)
     assert_channel("from=0", DB_NO_MEMBER);
 }
 
+TEST(a_new_primary_is_not_deposed_while_its_start_makes_progress)
+{
+    start_instance();
+    says(1, "term=2 state=primary timeline=2 acks=0,2 disk=90");
+    db_each_member (number)
+        says(number, "term=3 state=fenced timeline=2 lsn=0/20");
+    for (int minute = 0; minute < 30; minute++) {
+        scope(text_free) char *line =
+            mem_format("term=3 state=starting activity=replaying percent=40 advanced=%" PRIu64,
+                       (w.now_ms += 60000) / 1000);
+
+        says(0, line);
+        assert_channel("term=3 primary=0", DB_NO_MEMBER);
+    }
+    assert_described("starting, replaying its log (40%)");
+    w.now_ms += 60000;
+    decide();
+    assert_channel("term=4 primary=none", DB_NO_MEMBER);
+}
+
 TEST(a_decision_that_is_based_on_old_state_is_refused)
 {
     scope(db_instance_free) Database__Instance *instance = NULL;
@@ -346,13 +373,13 @@ TEST(changes_that_would_break_replication_are_refused)
     assert_has(call("DeleteDBInstance", DB ",'FinalDBSnapshotIdentifier':'last'"), "all its");
 }
 
-TEST(three_zones_need_workers_with_a_channel)
+TEST(three_zones_need_workers_with_the_members_program)
 {
     join_zones(2);
-    join_worker(3, "us-east-1c", "plain");
-    assert_has(call("CreateDBInstance", MULTI_AZ), "there are 2 such zones");
+    join_worker(3, "us-east-1c", CHANNEL_ATTRIBUTE);
+    assert_has(call("CreateDBInstance", MULTI_AZ), "0.5.0 or later; there are 2 such zones");
     assert_has(call("CreateDBInstance", NEW ",'Engine':'mysql','MultiAZ':true"), "a file system");
-    join_worker(4, "us-east-1c", CHANNEL_ATTRIBUTE);
+    join_worker(4, "us-east-1c", CHANNEL_PROGRAM_ATTRIBUTE);
     change("CreateDBInstance",
            MULTI_AZ ",'DBInstanceIdentifier':'a-name-that-is-as-long-as-the-limit-of-sixty-three-"
                     "characters'");
@@ -471,7 +498,7 @@ TEST(an_instance_that_cannot_be_replicated_uses_the_fallback_file_system)
     join_worker(5, "us-east-1b", EFS_ANY_ATTRIBUTE);
     ck_assert(!is_created_replicated("two-zones", MULTI_AZ));
     assert_has(findings(), "risk, DB instance two-zones: it has no automated backups");
-    join_worker(3, "us-east-1c", CHANNEL_ATTRIBUTE);
+    join_worker(3, "us-east-1c", CHANNEL_PROGRAM_ATTRIBUTE);
     ck_assert(is_created_replicated("three-zones", NEW ",'MultiAZ':true"));
     ck_assert(!is_created_replicated("mysql", NEW ",'Engine':'mysql','MultiAZ':true"));
     ck_assert(!is_created_replicated("old", NEW ",'EngineVersion':'12.22','MultiAZ':true"));

@@ -90,10 +90,11 @@ enum level_change {
     LEVEL_CLOSED_TO_OUTSIDERS = 5, /* Other machines need HTTPS, and get no private names. */
     LEVEL_DEFAULT_BACKUPS = 5,     /* Data is backed up without a repository of its own. */
     LEVEL_DEFAULT_GROUP = 5,       /* The default group filters listeners, ports and mounts. */
-    LEVEL_ENCRYPTION = 5,    /* Directories and backups are encrypted without an operator's key. */
-    LEVEL_ONE_WRITER = 5,    /* A shared volume holds its tasks, and has one writer. */
-    LEVEL_SERVICE_ROLES = 5, /* The roles of CodeDeploy and of load balancers are evaluated. */
-    LEVEL_STANDBYS = 5,      /* Volumes have standby copies. */
+    LEVEL_ENCRYPTION = 5,     /* Directories and backups are encrypted without an operator's key. */
+    LEVEL_MEMBER_PROGRAM = 5, /* DB members need their workers' program, and follow its version. */
+    LEVEL_ONE_WRITER = 5,     /* A shared volume holds its tasks, and has one writer. */
+    LEVEL_SERVICE_ROLES = 5,  /* The roles of CodeDeploy and of load balancers are evaluated. */
+    LEVEL_STANDBYS = 5,       /* Volumes have standby copies. */
     LEVEL_TAGS_UPDATE_MAP = 5,  /* Changing a load balancer's tags updates the map. */
     LEVEL_TASK_ENCRYPTION = 5,  /* The setting task-encryption applies. */
     LEVEL_TASK_RIGHTS = 5,      /* Whoever starts a task needs the rights to what it is given. */

@@ -208,6 +208,7 @@ static char *mount_router(const Supervise__Container *container, struct resolved
 
 static char *mount_channel(const State__Channel *channel, struct volumes *volumes)
 {
+    static const char program[] = SECRET_MOUNTS_DIR "/cais-member";
     scope(text_free) char *path = channel_files_path(".");
     char *problem = secret_mounts_prepare();
     int r;
@@ -217,7 +218,11 @@ static char *mount_channel(const State__Channel *channel, struct volumes *volume
     r = channel_files_create(path, channel->order);
     if (r < 0)
         return mem_format("create %s: %s", path, strerror(-r));
+    r = channel_files_create_program(program);
+    if (r < 0)
+        return mem_format("create %s: %s", program, strerror(-r));
     volumes_replace(volumes, path, CHANNEL_DIR, false);
+    volumes_replace(volumes, program, CHANNEL_PROGRAM, true);
     return NULL;
 }
 

@@ -39,6 +39,13 @@ int channel_files_create(const char *path, const char *order)
     return r == -EEXIST ? 0 : err_up(r); /* The agent has written a newer one meanwhile. */
 }
 
+int channel_files_create_program(const char *file)
+{
+    int r = access(file, F_OK) == 0 ? 0 : file_replace(file, channel_program, 0555, FILE_NO_SYNC);
+
+    return r == 0 && chmod(file, 0555) < 0 ? err_new(-errno) : err_up(r);
+}
+
 /* Open a file of the containers if it has this type. Returns the descriptor, or -1. */
 static int open_as(const char *path, const char *name, mode_t type, int flags)
 {

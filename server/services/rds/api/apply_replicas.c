@@ -13,11 +13,23 @@
 #include "server/services/rds/api/member_lines.h"
 #include "server/services/rds/api/parts.h"
 
-#define OLDEST_VERSION "13" /* Of PostgreSQL, for the members' script. */
+#define OLDEST_VERSION "13" /* Of PostgreSQL, for the members' program. */
 
 enum { SERVICE_NAME_CHARS = 58 }; /* For a service with members. */
 
 /* ---- settings */
+
+/* What a member's worker must have, and the first release with that. */
+struct worker_need {
+    const char *attribute, *release;
+};
+
+static struct worker_need need_of(struct apply *a)
+{
+    return apply_is_before(a, LEVEL_MEMBER_PROGRAM)
+               ? (struct worker_need){CHANNEL_ATTRIBUTE, DB_REPLICATION_RELEASE}
+               : (struct worker_need){CHANNEL_PROGRAM_ATTRIBUTE, "0.5.0"};
+}
 
 /* Return the name of the first parameter that a member cannot run with, or NULL. */
 static const char *conflicting_parameter(const Database__Group *group)
@@ -48,7 +60,7 @@ int db_can_replicate(struct apply *a, const Database__Instance *instance, bool *
     const Rds__CreateDBInstanceRequest *spec = instance->spec;
     scope(db_group_free) Database__Group *group = NULL;
     size_t zone_count = 0;
-    int r = db_count_member_zones(a->txn, instance, &zone_count);
+    int r = db_count_member_zones(a->txn, instance, need_of(a).attribute, &zone_count);
 
     if (r == 0)
         r = db_get(a->txn, &db_parameter_groups, spec->db_parameter_group_name, &group);
@@ -79,26 +91,26 @@ static int check_conversion(struct apply *a, const Database__Instance *instance)
     if (strlen(instance->part_name) > SERVICE_NAME_CHARS)
         return db_refuse_combination(a, "The name of this DB instance is too long to turn MultiAZ "
                                         "on: restore a snapshot of it with MultiAZ.");
-    if (parts.worker && !attribute_find(parts.worker, CHANNEL_ATTRIBUTE))
+    if (parts.worker && !attribute_find(parts.worker, need_of(a).attribute))
         return db_refuse_combination(a,
-                                     "MultiAZ needs release " DB_REPLICATION_RELEASE " or later on "
+                                     "MultiAZ needs release %s or later on "
                                      "the worker %.64s, which has the data.",
-                                     parts.worker->name);
+                                     need_of(a).release, parts.worker->name);
     return 0;
 }
 
 int db_start_replication(struct apply *a, Database__Instance *instance)
 {
     size_t zone_count = 0;
-    int r = db_count_member_zones(a->txn, instance, &zone_count);
+    int r = db_count_member_zones(a->txn, instance, need_of(a).attribute, &zone_count);
 
     if (r == 0 && zone_count < DB_MEMBERS)
         return db_refuse(a, "DBSubnetGroupDoesNotCoverEnoughAZs",
                          "MultiAZ needs active workers of the cluster %s in three zones of the "
-                         "subnet group, with containers and release " DB_REPLICATION_RELEASE
+                         "subnet group, with containers and release %s"
                          " or later; there are %zu such zones. Add workers or subnets. Two zones "
                          "are enough with a file system that they share: " DB_NAME_FILE_SYSTEM,
-                         instance->cluster, zone_count);
+                         instance->cluster, need_of(a).release, zone_count);
     if (instance->generation == 0)
         shorten_part_name(instance);
     else if (r == 0)

@@ -7,6 +7,7 @@ enum {
     TROUBLE_MS = 5000,       /* For a primary that has served, to serve again. */
     PROMOTION_MS = 15000,    /* For a new primary, to replay its log and get a standby. */
     PROMOTION_DOUBLINGS = 6, /* One for each election in a row, since the next may need as long. */
+    PROGRESS_MS = 30000,     /* Between two reports of progress, with the error of a clock. */
     BALLOT_MS = 5000,        /* For a better candidate than those that have voted. */
     STAY_MS = 60000,         /* After a switchover that found no other primary. */
 };
@@ -227,6 +228,20 @@ static bool serves(const struct view *v)
     return false;
 }
 
+/* An election would interrupt a start or a replay, however far it has come. */
+static bool makes_progress(const struct view *v)
+{
+    db_each_member (number) {
+        const struct db_report *report = &v->members[number].report;
+
+        if (v->members[number].presence == DB_PRESENT && report->term == v->election->term &&
+            report->advanced_ms != 0 && !*report->problem &&
+            !has_passed(v, report->advanced_ms - PROGRESS_MS, 2 * (uint64_t)PROGRESS_MS))
+            return true;
+    }
+    return false;
+}
+
 /* For a primary that does not serve. */
 static bool has_failed(const struct view *v)
 {
@@ -238,7 +253,7 @@ static bool has_failed(const struct view *v)
     if (primary->presence != DB_PRESENT || primary->report.state == DB_MEMBER_EMPTY ||
         (*primary->report.id && !is_voter(v, election->primary)))
         return true;
-    return election->since_ms != 0 &&
+    return election->since_ms != 0 && !(is_new && makes_progress(v)) &&
            has_passed(v, election->since_ms,
                       is_new ? (uint64_t)PROMOTION_MS << election->attempts : TROUBLE_MS);
 }

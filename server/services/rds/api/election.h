@@ -15,6 +15,7 @@ enum {
     DB_NO_MEMBER = -1,
     DB_INCARNATION_SIZE = 17,
     DB_PROBLEM_SIZE = 32,
+    DB_PROGRAM_SIZE = 17,
     DB_DISK_FULL_PERCENT = 90,
 };
 
@@ -35,6 +36,20 @@ enum db_member_state {
     DB_MEMBER_PRIMARY,
 };
 
+/* What a member does, or waits for, while it is neither a primary nor a standby. */
+enum db_activity {
+    DB_ACTIVITY_NONE,
+    DB_ACTIVITY_CREATING,
+    DB_ACTIVITY_STARTING,
+    DB_ACTIVITY_REPLAYING,
+    DB_ACTIVITY_UNLOCKING,
+    DB_ACTIVITY_CONNECTING,
+    DB_ACTIVITY_COPYING,
+    DB_ACTIVITY_REWINDING,
+    DB_ACTIVITY_CATCHING_UP,
+    DB_ACTIVITY_COUNT,
+};
+
 struct db_report {
     enum db_member_state state;
     uint64_t term;                /* It takes part in no earlier one. */
@@ -42,6 +57,10 @@ struct db_report {
     uint64_t timeline, lsn;       /* The end of its log. A term's timeline is the term. */
     unsigned disk_percent;
     char problem[DB_PROBLEM_SIZE];
+    char program[DB_PROGRAM_SIZE]; /* Its version. The script of release 0.4.0 reports none. */
+    enum db_activity activity;
+    unsigned percent;     /* Of the activity. 0: unknown. */
+    uint64_t advanced_ms; /* When that last made progress, by the member's clock; or 0. */
     /* Of a primary, by member. */
     bool acknowledges[DB_MEMBERS];
     bool has_lag[DB_MEMBERS];

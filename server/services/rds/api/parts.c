@@ -217,6 +217,7 @@ struct zone_search {
     char *zones[DB_MEMBERS]; /* Those that were found, or that are excluded. */
     size_t count, wanted;
     const struct vpc_choice *vpc;
+    const char *attribute; /* Of a worker for a member. */
 };
 
 static bool is_suitable(const struct zone_search *search, const State__Worker *worker)
@@ -227,7 +228,7 @@ static bool is_suitable(const struct zone_search *search, const State__Worker *w
         !vpc_choice_subnet(search->vpc, worker->zone))
         return false;
     return search->file_system ? db_worker_can_take_over(worker, search->file_system)
-                               : attribute_find(worker, CHANNEL_ATTRIBUTE) != NULL;
+                               : attribute_find(worker, search->attribute) != NULL;
 }
 
 static int visit_worker(void *context, struct txn *txn, uint64_t seq)
@@ -275,9 +276,10 @@ int db_find_zone(struct txn *txn, const Database__Instance *instance, const char
     return err_up(r);
 }
 
-int db_count_member_zones(struct txn *txn, const Database__Instance *instance, size_t *out)
+int db_count_member_zones(struct txn *txn, const Database__Instance *instance,
+                          const char *attribute, size_t *out)
 {
-    struct zone_search search = {.wanted = DB_MEMBERS};
+    struct zone_search search = {.wanted = DB_MEMBERS, .attribute = attribute};
     int r = search_zones(txn, instance, &search);
 
     for (size_t i = 0; i < search.count; i++)

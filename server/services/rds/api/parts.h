@@ -62,5 +62,7 @@ bool db_worker_can_take_over(const State__Worker *worker, const char *file_syste
 int db_find_zone(struct txn *txn, const Database__Instance *instance, const char *except,
                  char **out_zone);
 
-/* Count the zones of the instance's subnets that have a worker for a member, up to DB_MEMBERS. */
-int db_count_member_zones(struct txn *txn, const Database__Instance *instance, size_t *out);
+/* Count the zones of the instance's subnets that have a worker for a member, with this attribute,
+ * up to DB_MEMBERS. */
+int db_count_member_zones(struct txn *txn, const Database__Instance *instance,
+                          const char *attribute, size_t *out);

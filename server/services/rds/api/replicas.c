@@ -144,6 +144,10 @@ char *db_replicas_describe(const struct db_replicas *replicas, int number)
     if (worker)
         buffer_append_format(&line, " on %s (%s)", worker->name, worker->zone);
     buffer_append_format(&line, ": %s", db_replicas_state(replicas, number));
+    if (member->presence == DB_PRESENT && member->report.activity != DB_ACTIVITY_NONE)
+        buffer_append_format(&line, ", %s", db_activity_describe(member->report.activity));
+    if (member->presence == DB_PRESENT && member->report.percent > 0)
+        buffer_append_format(&line, " (%u%%)", member->report.percent);
     if (db_replicas_lag(replicas, number, &lag))
         buffer_append_format(&line, ", %" PRIu64 " bytes behind", lag);
     if (member->presence == DB_PRESENT && member->report.disk_percent > 0)

@@ -54,7 +54,6 @@ use ALTER TABLE ... SET LOGGED, or set POSTGRES_EMPTY_UNLOGGED_TABLES=yes"
 
 adopt() {
   local data=$1; shift
-  check_options "$@"
   if [ -s "${PGDATA-}/PG_VERSION" ]; then
     echo "copying the database from $PGDATA"
     cp -a "$PGDATA/." $data; chown -R $owner $data; chmod 700 $data

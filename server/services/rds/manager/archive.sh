@@ -6,9 +6,11 @@ spool=$volume/archive wal=$live/db/pg_wal segment_bytes=16777216
 export PGAPPNAME=rds_archive PGOPTIONS='-c search_path=pg_catalog -c synchronous_commit=on
   -c default_transaction_read_only=off -c statement_timeout=0 -c log_statement=none'
 
-# Print the results of the statements, which are committed one by one.
+# Print the results of the statements, which are committed one by one. A replication connection
+# does not count against max_connections, which clients may have used up.
 ask() {
-  printf '%s;\n' "$@" | timeout 25 psql $admin -XAtq -F ' ' -v ON_ERROR_STOP=1 postgres ||
+  printf '%s;\n' "$@" | timeout 25 psql $admin -XAtq -F ' ' -v ON_ERROR_STOP=1 \
+    'dbname=postgres replication=database' ||
     fail 'PostgreSQL has failed or not answered, or no standby has confirmed a commit'
 }
 

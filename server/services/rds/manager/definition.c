@@ -99,15 +99,20 @@ static json_t *environment_of(const Database__Instance *instance)
     return list;
 }
 
+static json_t *health_command_of(const Database__Instance *instance)
+{
+    if (!db_runs_engine(instance))
+        return json_pack("[ss]", "CMD-SHELL", "test -e " DB_DONE_PATH);
+    return db_is_replicated(instance) ? json_pack("[sss]", "CMD", CHANNEL_PROGRAM, "check")
+                                      : json_pack("[ss]", "CMD-SHELL", DB_SCRIPT_RUN "answers");
+}
+
 /* Copying data may take the longest time that a check allows. Its first runs still come early. */
 static json_t *health_check_of(const Database__Instance *instance)
 {
     bool copies = instance->phase == DB_PHASE(CREATE) && instance->origin != DB_ORIGIN(NEW);
-    const char *answers =
-        db_is_replicated(instance) ? DB_SCRIPT_RUN "is_in_service" : DB_SCRIPT_RUN "answers";
 
-    return json_pack("{s[ss] si si si}", "command", "CMD-SHELL",
-                     db_runs_engine(instance) ? answers : "test -e " DB_DONE_PATH, "interval",
+    return json_pack("{so si si si}", "command", health_command_of(instance), "interval",
                      copies ? INTERVAL_MAX_S : INTERVAL_MIN_S, "retries", copies ? RETRIES_MAX : 3,
                      "startPeriod", START_PERIOD_MAX_S);
 }
@@ -214,7 +219,7 @@ static json_t *constraints_of(const Database__Instance *instance)
     if (!db_is_replicated(instance))
         return json_array();
     return json_pack("[{ss ss}]", "type", "memberOf", "expression",
-                     "attribute:" CHANNEL_ATTRIBUTE " exists");
+                     "attribute:" CHANNEL_PROGRAM_ATTRIBUTE " exists");
 }
 
 static void extend(json_t *object, const char *key, const json_t *source)

@@ -201,7 +201,8 @@ static const char *copy_command(const Database__Instance *instance, bool is_cont
         return DB_SCRIPT_RUN "back_up # ";
     return DB_SCRIPT_RUN
         "back_up; timeout 60 psql $admin -Xq -c 'set default_transaction_read_only = off' "
-        "-c \"select pg_logical_emit_message(true, 'rds_archive', '')\" rdsadmin # ";
+        "-c \"select pg_logical_emit_message(true, 'rds_archive', '')\" "
+        "'dbname=rdsadmin replication=database' # ";
 }
 
 static int start_job(struct pass *pass)

@@ -34,12 +34,12 @@ initialize() {
 }
 
 # The method md5 uses SCRAM for passwords that are stored for it.
-client_access() { echo "$1 all all all md5"; }
-
+# A tablespace would be outside the volume. CREATE TABLESPACE fails if it cannot link to it.
 run_engine() {
+  [ "$(ls $1/pg_tblspc)" ] || chmod 500 $1/pg_tblspc
   host=host
   case " $* " in *' --rds.force_ssl=1 '*) host=hostssl ;; esac
-  { echo 'local all,replication rdsadmin trust'; client_access $host; } >/tmp/hba
+  printf '%s\n' 'local all,replication rdsadmin trust' "$host all all all md5" >/tmp/hba
   set -- "$@" --ssl=on --ssl_cert_file=/tmp/tls.crt --ssl_key_file=/tmp/tls.key
   rm -f $1/postmaster.pid
   exec $as_owner postgres -D "$@" --hba_file=/tmp/hba -k /tmp -p $RDS_PORT -h $RDS_LISTEN

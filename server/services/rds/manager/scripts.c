@@ -1,6 +1,7 @@
 #include "server/services/rds/manager/scripts.h"
 
 #include "server/base/mem.h"
+#include "server/model/task/channel.h"
 
 char *db_script(const struct db_engine *engine)
 {
@@ -11,11 +12,11 @@ char *db_script(const struct db_engine *engine)
 
 char *db_member_script(void)
 {
-    return mem_format("%s%s%s%s%s%s%s", db_common_sh, db_class_sh, db_postgres_sh,
-                      db_member_engine_sh, db_member_log_sh, db_member_jobs_sh, db_member_sh);
+    return mem_format("%s%s%smember() { exec " CHANNEL_PROGRAM " run \"$@\"; }\n", db_common_sh,
+                      db_class_sh, db_postgres_sh);
 }
 
 char *db_adoption_script(void)
 {
-    return mem_format("%s%s%s%s", db_common_sh, db_postgres_sh, db_member_engine_sh, db_adopt_sh);
+    return mem_format("%s%s%s%s", db_common_sh, db_postgres_sh, db_adopt_checks_sh, db_adopt_sh);
 }

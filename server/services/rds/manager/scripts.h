@@ -19,14 +19,13 @@
 /* The .sh files of this folder, without empty lines and lines of comment
  * (deploy/cmake/embed_scripts.cmake). They repeat the paths above. */
 extern const char db_common_sh[], db_class_sh[], db_postgres_sh[], db_mysql_sh[];
-extern const char db_member_sh[], db_member_engine_sh[], db_member_jobs_sh[], db_member_log_sh[];
-extern const char db_adopt_sh[], db_archive_sh[], db_replay_sh[];
+extern const char db_adopt_sh[], db_adopt_checks_sh[], db_archive_sh[], db_replay_sh[];
 
 /* The caller frees the result. */
 char *db_script(const struct db_engine *engine);
 
-/* Return the script of a replicated instance's member: PostgreSQL's, with the functions member,
- * which takes the engine's options, and is_in_service. The caller frees the result. */
+/* Return the script of a replicated instance's member: PostgreSQL's, with the function member,
+ * which executes the members' program with the engine's options. The caller frees the result. */
 char *db_member_script(void);
 
 /* Return a script whose `create` takes the data of a task definition. The caller frees it. */
