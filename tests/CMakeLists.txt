@@ -191,8 +191,8 @@ if(NOT CAIS_FUZZ)
                         -Wl,--wrap=table_put_task_status,--undefined=__wrap_table_put_task_status)
     add_executable(sim_run sim/run.c)
     target_link_libraries(sim_run PRIVATE sim house)
-    add_library(sim_member STATIC sim/replication/member.c) # A mutant is linked before it.
-    target_link_libraries(sim_member PUBLIC api PRIVATE house)
+    add_library(sim_member STATIC sim/replication/jobs.c sim/replication/postgres.c sim/replication/program.c) # A mutant is linked before it.
+    target_link_libraries(sim_member PUBLIC member PRIVATE house)
     add_executable(sim_replication sim/replication/main.c)
     target_link_libraries(sim_replication PRIVATE sim_member house)
     cais_test(sim.replication LABELS sim TARGETS sim_replication COMMAND sim_replication)

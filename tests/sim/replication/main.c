@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "server/base/mem.h"
+#include "server/base/must.h"
 #include "server/base/number.h"
 #include "server/base/text.h"
 #include "tests/sim/replication/model.h"
@@ -72,11 +74,18 @@ static void detect(struct history *h, int number)
         member->presence = (enum db_presence)rng_below(&world->rng, DB_PRESENT + 1);
 }
 
+static void send_order(struct world *world)
+{
+    scope(text_free) char *line = db_order_format(&world->election, NULL);
+
+    must_do(db_order_parse(line, &world->orders[world->order_count++]));
+}
+
 /* Only the term and the primary are part of an order. */
 static void decide(struct history *h)
 {
     struct world *world = &h->world;
-    const struct db_election *last = &world->orders[world->order_count - 1];
+    const struct db_order *last = &world->orders[world->order_count - 1];
     struct db_election next;
 
     if (!db_election_decide(&world->election, world->members, world->now_ms, &next))
@@ -88,8 +97,8 @@ static void decide(struct history *h)
     h->elections += next.term > last->term;
     world->election = next;
     if (next.term != last->term ||
-        (next.stage == DB_STAGE_ELECTING) != (last->stage == DB_STAGE_ELECTING))
-        world->orders[world->order_count++] = next;
+        (next.stage == DB_STAGE_ELECTING) != (last->primary == DB_NO_MEMBER))
+        send_order(world);
 }
 
 /* ---- faults */
@@ -121,12 +130,11 @@ static void replace_machine(struct world *world, int number)
 {
     struct machine *machine = &world->machines[number], *old = machine + DB_MEMBERS;
 
+    postgres_stop(world, old);
     *old = *machine;
     old->has_agent = false;
     old->is_on &= world_chance(world, 70);
-    for (size_t i = 0; i < MACHINES; i++)
-        if (world->machines[i].source == machine || world->machines[i].source == old)
-            world->machines[i].source = NULL;
+    postgres_stop(world, machine);
     *machine = (struct machine){.is_on = true, .has_agent = true};
     machine->order_index = rng_below(&world->rng, world->order_count);
     if (world_chance(world, 50))
@@ -149,7 +157,7 @@ static void change_weather(struct history *h)
 
     if (h->weather == WEATHER_AGENTS && !is_protected(world))
         number = -1;
-    switch (number < 0 ? 0 : rng_below(&world->rng, h->weather == WEATHER_AGENTS ? 10 : 18)) {
+    switch (number < 0 ? 0 : rng_below(&world->rng, h->weather == WEATHER_AGENTS ? 10 : 20)) {
     case 0 ... 7:
         heal(machine);
         world->has_leader = true;
@@ -162,7 +170,7 @@ static void change_weather(struct history *h)
         break;
     case 10:
     case 11:
-        member_lose_power(world, machine);
+        machine_lose_power(world, machine);
         break;
     case 12:
         machine->is_paused = true;
@@ -178,6 +186,12 @@ static void change_weather(struct history *h)
     case 16:
         world->now_ms += rng_below(&world->rng, 200000) - 100000;
         break;
+    case 17:
+        machine_crash_server(world, machine);
+        break;
+    case 18:
+        machine->disk.oldest = machine->disk.flushed;
+        break;
     default:
         if (may_lose_disk(h))
             replace_machine(world, number);
@@ -189,8 +203,8 @@ static void change_weather(struct history *h)
 static void step(struct history *h)
 {
     static void (*const steps[])(struct world *, struct machine *) = {
-        member_receive_order, member_obey,        member_follow, member_follow,
-        member_write,         member_acknowledge, member_report,
+        machine_receive_order, machine_run_member, machine_run_member, job_advance,
+        postgres_receive,      postgres_receive,   postgres_write,     postgres_acknowledge,
     };
     struct world *world = &h->world;
     size_t index = rng_below(&world->rng, MACHINES);
@@ -198,6 +212,7 @@ static void step(struct history *h)
     struct machine *machine = &world->machines[world->machines[index].is_on ? (int)index : number];
 
     world->now_ms += STEP_MS;
+    world->steady_ms += STEP_MS;
     if (runs(machine))
         steps[rng_below(&world->rng, sizeof steps / sizeof *steps)](world, machine);
     if (!world->has_leader)
@@ -222,9 +237,9 @@ static bool has_first_voters(const struct world *world)
 {
     db_each_member (number) {
         const struct member_disk *disk = &world->machines[number].disk;
-        const char *id = world->orders[1].voters[number].id;
+        const char *id = world->orders[1].voters[number];
 
-        if (disk->is_torn || !*id || strcmp(disk->id, id) != 0 ||
+        if (disk->repair != MEMBER_IS_WHOLE || !*id || strcmp(disk->id, id) != 0 ||
             strcmp(world->election.voters[number].id, id) != 0)
             return false;
     }
@@ -237,7 +252,7 @@ static void serve_without(struct history *h, int absent)
     struct world *world = &h->world;
     uint32_t serial = world->serial;
 
-    member_lose_power(world, &world->machines[absent]);
+    machine_lose_power(world, &world->machines[absent]);
     for (unsigned i = 0; i < CALM_STEPS && !world->check && !has_committed_since(world, serial);
          i++)
         step(h);
@@ -280,7 +295,8 @@ static void run_history(struct history *h, uint64_t seed)
 {
     struct world *world = &h->world;
 
-    *h = (struct history){.world = {.now_ms = UINT32_MAX, .order_count = 1, .has_leader = true}};
+    *h = (struct history){.world = {.now_ms = UINT32_MAX, .has_leader = true}};
+    send_order(world);
     rng_seed(&world->rng, seed);
     h->weather = world_chance(world, 10)   ? WEATHER_AGENTS
                  : world_chance(world, 50) ? WEATHER_SURVIVED
