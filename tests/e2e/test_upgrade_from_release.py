@@ -106,21 +106,22 @@ def test_a_lab_of_the_old_version_restarts_with_the_new_one(old, fresh_lab):
 
 @pytest.mark.slow
 @pytest.mark.skipif(bool(databases.missing()), reason=str(databases.missing()))
-def test_a_replicated_database_gets_its_certificate_at_a_reboot_and_not_before(old, fresh_lab):
+def test_a_replicated_database_gets_the_new_program_and_a_certificate_by_itself(old, fresh_lab):
     fresh_lab.program = old
     fresh_lab.up("--managers", "1", "--workers", "3", "--runtime", "runc")
     site = test_rds.Site(fresh_lab)
     site.create("ha", Engine="postgres", MultiAZ=True, MasterUserPassword=test_rds.PASSWORD)
     wait_protected(site, "ha")
     site.sql("ha", "create table kept as select 7", sslmode="prefer", sslrootcert="")
-    definitions = site.ecs.list_task_definitions()["taskDefinitionArns"]
     fresh_lab.cais("down")
     fresh_lab.program = NEW
     fresh_lab.up()
-    harness.wait_until("the doctor names it", lambda: "has no certificate" in fresh_lab.run_cais("doctor", "--dir", fresh_lab.directory).stdout)
-    wait_protected(site, "ha")
-    assert site.ecs.list_task_definitions()["taskDefinitionArns"] == definitions
-    site.rds.reboot_db_instance(DBInstanceIdentifier="ha")
+
+    def is_renewed():
+        tasks = site.ecs.list_tasks()["taskArns"]
+        described = site.ecs.describe_tasks(tasks=tasks)["tasks"] if len(tasks) == 3 else []
+        return described and all(task["taskDefinitionArn"].endswith(":2") and task["healthStatus"] == "HEALTHY" for task in described)
+    harness.wait_until("all members have restarted", is_renewed, bound=300)
     wait_protected(site, "ha")
     assert site.sql("ha", "select * from kept") == [7]
     settings = [site.cais("exec", task.split("/")[-1], "--", "cat", "/tmp/member/settings") for task in site.ecs.list_tasks()["taskArns"]]

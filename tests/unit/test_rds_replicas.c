@@ -319,6 +319,23 @@ TEST(a_new_primary_is_not_deposed_while_its_start_makes_progress)
     assert_channel("term=4 primary=none", DB_NO_MEMBER);
 }
 
+TEST(members_restart_once_when_all_their_workers_have_another_program)
+{
+    start_instance();
+    join_with_program(0, "2b");
+    join_with_program(1, "2b");
+    reconcile();
+    ck_assert_uint_eq(count(TABLE_TASK_DEFINITION), 1);
+    says(0, "term=2 state=waiting timeline=2");
+    join_with_program(2, "2b");
+    reconcile();
+    ck_assert_uint_eq(count(TABLE_TASK_DEFINITION), 1);
+    says(0, "term=2 state=standby timeline=2");
+    ck_assert_uint_eq(count(TABLE_TASK_DEFINITION), 2);
+    ck_assert_uint_eq(count(TABLE_DEPLOYMENT), 2);
+    assert_status("available");
+}
+
 TEST(a_decision_that_is_based_on_old_state_is_refused)
 {
     scope(db_instance_free) Database__Instance *instance = NULL;

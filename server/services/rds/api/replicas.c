@@ -5,6 +5,7 @@
 
 #include "server/api/ecs/tables.h"
 #include "server/base/text.h"
+#include "server/model/task/attributes.h"
 #include "server/model/task/interruption.h"
 #include "server/model/task/task_phase.h"
 #include "server/services/rds/api/member_lines.h"
@@ -101,6 +102,26 @@ void db_replicas_fini(struct db_replicas *replicas)
     service_record_free(replicas->service);
     db_each_member (number)
         channel_member_fini(&replicas->tasks[number]);
+}
+
+/* The programs of one release differ by architecture. */
+char *db_replicas_new_programs(const struct db_replicas *replicas)
+{
+    scope(buffer_fini) struct buffer versions = {0};
+    bool is_new = false;
+
+    db_each_member (number) {
+        const State__Worker *worker = replicas->tasks[number].worker;
+        const Ecs__Attribute *brought =
+            worker ? attribute_find(worker, CHANNEL_PROGRAM_ATTRIBUTE) : NULL;
+
+        if (!brought || !brought->value ||
+            !text_equals(worker->version, replicas->tasks[0].worker->version))
+            return NULL;
+        buffer_append_format(&versions, "%s%s", number > 0 ? "," : "", brought->value);
+        is_new |= !text_equals(replicas->members[number].report.program, brought->value);
+    }
+    return is_new ? mem_string(buffer_text(&versions)) : NULL;
 }
 
 /* ---- the status */

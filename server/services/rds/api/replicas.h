@@ -51,3 +51,7 @@ const char *db_replicas_state(const struct db_replicas *replicas, int number);
 
 /* Return a line such as "member 1 on w2 (us-east-1b): standby, 0 bytes behind, disk 41% full". */
 char *db_replicas_describe(const struct db_replicas *replicas, int number);
+
+/* If the members' workers all run one version of Cais, and one brings another program than its
+ * member runs, return the versions of their programs, which the caller frees. Otherwise NULL. */
+char *db_replicas_new_programs(const struct db_replicas *replicas);

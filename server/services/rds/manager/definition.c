@@ -254,7 +254,8 @@ static void add_adopted(const Database__Instance *instance, json_t *container, j
 }
 
 /* An engine that has clients sees only its own directory of the shared file system. */
-json_t *db_definition(const State__Settings *settings, const Database__Instance *instance)
+json_t *db_definition(const State__Settings *settings, const Database__Instance *instance,
+                      const char *program)
 {
     const char *name = instance->part_name;
     json_t *container = container_of(settings, instance);
@@ -275,6 +276,8 @@ json_t *db_definition(const State__Settings *settings, const Database__Instance 
                                                  db_runs_engine(instance) ? name : ""));
     }
     json_object_set_new(container, "mountPoints", mounts);
+    if (program)
+        add_variable(json_object_get(container, "environment"), DB_PROGRAM, json_string(program));
     if (adopts(instance))
         add_adopted(instance, container, volumes);
     return json_pack("{ss ss so s[o] so}", "family", name, "networkMode", "awsvpc", "volumes",

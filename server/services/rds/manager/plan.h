@@ -83,8 +83,12 @@ void db_source_fini(struct db_source *source);
 /* Return whether the task of the instance's phase serves, rather than creates or erases data. */
 bool db_runs_engine(const Database__Instance *instance);
 
-/* Return the RegisterTaskDefinition request of the instance's generation. The caller frees it. */
-json_t *db_definition(const State__Settings *settings, const Database__Instance *instance);
+#define DB_PROGRAM "RDS_PROGRAM" /* The variable of a definition that brings a new program. */
+
+/* Return the RegisterTaskDefinition request of the instance's generation. The caller frees it.
+ * `program` is the value of DB_PROGRAM, or NULL. */
+json_t *db_definition(const State__Settings *settings, const Database__Instance *instance,
+                      const char *program);
 
 /* ---- plan_archive.c. Both planners return 0 or DB_PLANNED, and `volume` may be NULL. */
 

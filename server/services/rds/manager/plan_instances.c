@@ -6,6 +6,7 @@
 #include "server/api/ecs/tables.h"
 #include "server/api/secretsmanager/tables.h"
 #include "server/api/volumes/sites.h"
+#include "server/migrations/state/levels.h"
 #include "server/model/task/cluster_policies.h"
 #include "server/model/task/service_tags.h"
 #include "server/services/rds/api/certificate.h"
@@ -176,6 +177,16 @@ static int delete_name(struct subject *s)
 
 /* ---- task definitions */
 
+static int add_definition(struct subject *s, const char *program)
+{
+    int r = db_runs_engine(s->instance) ? db_plan_certificate(s->plan, s->instance) : 0;
+
+    if (r != 0)
+        return r;
+    return db_plan_add_json(s->plan, &ecs__register_task_definition_request__descriptor,
+                            db_definition(s->plan->settings, s->instance, program));
+}
+
 static int register_definition(struct subject *s)
 {
     scope(task_definition_record_free) State__TaskDefinition *newest = NULL;
@@ -183,11 +194,7 @@ static int register_definition(struct subject *s)
 
     if (r < 0 || db_definition_is_current(s->instance, newest))
         return err_up(r);
-    r = db_runs_engine(s->instance) ? db_plan_certificate(s->plan, s->instance) : 0;
-    if (r != 0)
-        return r;
-    return db_plan_add_json(s->plan, &ecs__register_task_definition_request__descriptor,
-                            db_definition(s->plan->settings, s->instance));
+    return add_definition(s, NULL);
 }
 
 static int delete_old_definitions(struct subject *s)
@@ -342,6 +349,31 @@ static int run_service(struct subject *s)
         service->spec->n_placement_constraints == (db_has_members(s->instance) ? 2 : 1) &&
         meets_constraint(s, constraint))
         return 0;
+    return db_plan_add_json(s->plan, &ecs__update_service_request__descriptor,
+                            service_of(s, "service", constraint));
+}
+
+/* After an upgrade of all their workers, healthy members restart one by one, with a switchover. The
+ * generation stays, so no pending parameter takes effect. Before the level has risen, the operator
+ * may still return to a release without the program. */
+static int renew_members(struct subject *s)
+{
+    scope(text_free) char *program = db_replicas_new_programs(&s->parts.replicas);
+    scope(task_definition_record_free) State__TaskDefinition *newest = NULL, *running = NULL;
+    scope(text_free) char *constraint = NULL;
+    int r;
+
+    if (!program || !s->parts.has_all_members || s->instance->phase != DB_PHASE(SERVE) ||
+        *s->instance->transition || settings_are_before(s->plan->settings, LEVEL_MEMBER_PROGRAM))
+        return 0;
+    r = table_task_definition_newest(s->plan->txn, s->instance->part_name, &newest);
+    if (r == 0)
+        r = table_service_definition(s->plan->txn, s->parts.service, &running);
+    if (r != 0 || text_equals(db_definition_variable(running, DB_PROGRAM), program))
+        return r < 0 ? err_up(r) : 0;
+    if (!text_equals(db_definition_variable(newest, DB_PROGRAM), program))
+        return add_definition(s, program);
+    constraint = constraint_of(s);
     return db_plan_add_json(s->plan, &ecs__update_service_request__descriptor,
                             service_of(s, "service", constraint));
 }
@@ -513,6 +545,7 @@ static int plan_instance(struct db_plan *plan, const Database__Instance *instanc
                                        remove_unused_copies,
                                        delete_old_definitions,
                                        archive_log,
+                                       renew_members,
                                        start_backup,
                                        clear_problem,
                                        NULL};
