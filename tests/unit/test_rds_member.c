@@ -99,7 +99,7 @@ static void become_fenced(void)
 static void become_copying(void)
 {
     start_with((struct member_log){0}, "term=5 primary=0" VOTERS);
-    ck_assert_uint_eq(STEP(INSPECTED, .source = {7, 5}), REPAIR);
+    ck_assert_uint_eq(STEP(INSPECTED, .source = {.system = 7, .timeline = 5}), REPAIR);
 }
 
 /* ---- tables */
@@ -321,7 +321,9 @@ TEST(rewound_data_that_crashes_is_copied_and_other_data_fails_the_task)
 TEST(a_primary_whose_write_hangs_is_unresponsive)
 {
     become_primary();
-    wait_for_stall(11, (struct member_event){MEMBER_SAW_PRIMARY, .primary = {5, 200, true}}, false);
+    wait_for_stall(
+        11, (struct member_event){MEMBER_SAW_PRIMARY, .primary = {5, 200, .is_writing = true}},
+        false);
     assert_report("state=starting timeline=5 lsn=0/C8 problem=unresponsive");
 }
 
