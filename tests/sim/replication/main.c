@@ -112,7 +112,15 @@ static bool is_protected(const struct world *world)
     return is_relied_on;
 }
 
-/* The status is only as new as the reports, so a lost disk must have been reported. */
+static bool needs_copy(const struct world *world, const struct machine *machine)
+{
+    for (size_t i = 0; i < MACHINES; i++)
+        if (world->machines[i].disk.oldest > machine->disk.flushed)
+            return true;
+    return machine->disk.repair != MEMBER_IS_WHOLE || machine->task.member.phase == MEMBER_COPYING;
+}
+
+/* The status is only as new as the reports, so a lost disk or log must have been reported. */
 static bool may_lose_disk(const struct history *h)
 {
     const struct world *world = &h->world;
@@ -120,7 +128,8 @@ static bool may_lose_disk(const struct history *h)
     if (h->weather == WEATHER_RECKLESS)
         return true;
     db_each_member (number)
-        if (strcmp(world->machines[number].disk.id, world->election.voters[number].id) != 0)
+        if (strcmp(world->machines[number].disk.id, world->election.voters[number].id) != 0 ||
+            needs_copy(world, &world->machines[number]))
             return false;
     return is_protected(world);
 }
