@@ -734,6 +734,21 @@ TEST(a_drain_moves_an_anchor_unless_its_service_writes_to_a_path_of_the_worker, 
     ck_assert_int_eq(volume_named("app_cais-anchor")->job != NULL, !_i);
 }
 
+TEST(an_anchor_fails_over_unless_its_service_writes_to_a_path_of_the_worker, .rows = 2)
+{
+    add_tagged_service("app",
+                       SHARED("app_cais-anchor") ",{'name':'path','host':{'sourcePath':'/srv'}}",
+                       _i ? READ("app_cais-anchor") "," MOUNT("path") : READ("app_cais-anchor"),
+                       "{'key':'cais:failover-after','value':'5'}", 2, W1);
+    has_store(W1, "app_cais-anchor data", GIB, "");
+    lead();
+    run_rounds(W1, "");
+    lose_worker(W1);
+    w.now_ms += MINUTE_MS;
+    lead();
+    ck_assert_int_eq(volume_named("app_cais-anchor")->job != NULL, !_i);
+}
+
 TEST(a_reader_does_not_prevent_an_automatic_failover, .rows = 2)
 {
     scope(service_record_free) State__Service *service = NULL;

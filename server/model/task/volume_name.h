@@ -14,6 +14,9 @@ bool volume_name_is_valid(const char *name);
  * no task definition can name it. The caller frees the result. */
 char *volume_name_aside(const char *name, uint64_t number);
 
+/* Compose keeps services together by an empty volume, whose name ends like this. */
+#define VOLUME_ANCHOR_SUFFIX "_cais-anchor"
+
 /* Compose's name for an anonymous volume ends with this mark and so many hexadecimal digits. */
 #define VOLUME_ANONYMOUS_MARK "-anonymous-"
 enum { VOLUME_ANONYMOUS_DIGITS = 18 };

@@ -10,6 +10,7 @@
 #include "server/model/task/lab_encryption.h"
 #include "server/model/task/provider.h"
 #include "server/model/task/volume.h"
+#include "server/model/task/volume_name.h"
 
 /* A service with a channel is a replicated database, whose members copy their data themselves. */
 bool standby_is_wanted(const Ecs__Volume *volume, const State__Service *service)
@@ -222,6 +223,8 @@ static int add_volume_consent(struct txn *txn, uint64_t volume_seq, struct conse
     consent->is_refused |= has_live_writer(&sites) || !source || !source->worker ||
                            site_may_still_write(&sites, source) || source->worker->silent_ms == 0 ||
                            !was_current(volume, source->worker);
+    if (text_ends_with(volume->name, VOLUME_ANCHOR_SUFFIX)) /* Host paths would stay behind. */
+        consent->is_refused |= *volume->standby->obstacle != '\0';
     return 0;
 }
 

@@ -10,6 +10,7 @@
 #include "server/api/volumes/move_draft.h"
 #include "server/base/text.h"
 #include "server/model/task/volume.h"
+#include "server/model/task/volume_name.h"
 #include "storage/record.h"
 
 enum {
@@ -105,7 +106,7 @@ static int check_anchor(struct search *search, const Volume__Volume *volume)
     const struct seq_set *services = &search->ties.services;
     int r = 0;
 
-    if (!text_ends_with(volume->name, "_cais-anchor"))
+    if (!text_ends_with(volume->name, VOLUME_ANCHOR_SUFFIX))
         return 0;
     for (size_t i = 0; i < services->count && r >= 0 && !search->obstacle; i++) {
         scope(service_record_free) State__Service *service = NULL;

@@ -12,6 +12,7 @@
 #include "server/cli/compose/read/scalars.h"
 #include "server/model/task/service_tags.h"
 #include "server/model/task/volume.h"
+#include "server/model/task/volume_name.h"
 #include "storage/files/directory.h"
 #include "storage/files/file.h"
 
@@ -624,7 +625,7 @@ void plan_hold(const struct compose_plan *plan, struct plan_service *service)
 
 void plan_anchor(struct compose_plan *plan)
 {
-    const char *anchor = pool_format(plan->project, "%s_cais-anchor", plan->project->name);
+    const char *anchor = pool_format(plan->project, "%s" VOLUME_ANCHOR_SUFFIX, plan->project->name);
     json_t *written = pool_pack(plan->project, "{}");
 
     foreach_service (service, plan)
