@@ -208,7 +208,7 @@ def test_compose_deletes_the_volume_of_a_lost_worker_and_offers_it_back(lab, tmp
     wait_until("it is offered", lambda: "brings it back" in volumes("show", "shop_data").stderr)
     terminal.show(errors("up", "-d"))
     assert project.shell("db", "ls /data") == ""
-    terminal.follow("name, run `cais volumes restore %s --to %s`")
+    terminal.follow("name, run `cais volumes restore %s --to %s`", f"--dir {lab.directory}")  # Compose had it in a variable.
     project.up()
     assert project.shell("db", "cat /data/file") == "old"
 
