@@ -41,5 +41,6 @@ int volumes_drop_orders(struct txn *txn)
     if (r == 0)
         r = fail_jobs(&a);
     changes_fini(&a.changes);
-    return err_up(r);
+    state__settings__free_unpacked(a.settings, NULL);
+    return err_up(r < 0 ? r : a.level_error);
 }
