@@ -102,6 +102,8 @@ static bool run_program(struct workload *workload, const struct program *program
     const struct name_list *copies = &archive->places[FACT_TARGET];
     const char *name = program->argv[0], *file = file_argument(program, 1);
 
+    if (strcmp(name, "realpath") == 0) /* The simulated disks have no links. */
+        return false;
     if (!sim_program_takes(program, sim_around(&workload->rng, PROGRAM_US)) ||
         workload_injects(workload, PROGRAM_FAILS_PPM))
         return false;

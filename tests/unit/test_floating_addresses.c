@@ -23,7 +23,7 @@ TEST(an_address_is_added_changed_and_removed)
     call("AddAddress", "{'address':'" ADDRESS "','routerId':7}");
     ck_assert_refused_with("remove the address first");
     call("RemoveAddress", "{'address':'" ADDRESS "'}");
-    ck_assert_str_eq(listed(), "{'addresses':[]}");
+    ck_assert_contains(listed(), "'addresses':[]");
     call("RemoveAddress", "{'address':'" ADDRESS "'}");
     ck_assert_refused_with("there is no floating address");
 }

@@ -244,7 +244,8 @@ TEST(a_deny_by_tag_covers_what_does_not_exist_yet)
     expect_at_all_starts("secretsmanager:GetSecretValue", "secret:later-");
     define("parameter", SECRET(AWS("ssm") "parameter/later"));
     expect_at_all_starts("ssm:GetParameters", "parameter/later");
-    define("existing", SECRET(AWS("ssm") "parameter/app/db"));
+    call_ok_as(&administrator, "ssm:PutParameter", "{'name':'/open','value':'1','type':'String'}");
+    define("existing", SECRET(AWS("ssm") "parameter/open"));
     expect("ecs:RunTask", "{'task_definition':'$revision'}", NULL, NULL);
     close_access();
 }

@@ -666,8 +666,8 @@ TEST(copies_that_started_empty_neither_displace_the_standby_copy_nor_block_a_fai
     start_empty_elsewhere(is_written ? MOUNT("data") : READ("data"));
     ck_assert(target_of("data") == W2 && standby_exists(data()));
     lose_worker(W1);
-    ck_assert_contains(described(), "on w2 with `cais volumes restore data`");
-    call("RestoreVolume", "{'name':'data'}");
+    ck_assert_contains(described(), "on w2 with `cais volumes restore data --gone`");
+    call("RestoreVolume", "{'name':'data','gone':true}");
     ck_assert_done();
     stop_task(id_of(1), "locked");
     lose_worker(W1);
