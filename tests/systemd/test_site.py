@@ -499,7 +499,7 @@ def test_a_built_image_and_a_database(site, postgres, tmp_path):  # noqa: F811
     done = own.run(f". ./bob.env && cd {project} && cais compose up -d")
     assert done.returncode == 0, done.stdout + done.stderr
     wait_until("the database is written", lambda: books(
-        a, "exec -T db psql -h /tmp -U postgres -c 'create table if not exists books as select 1 as n'").returncode == 0)
+        a, "exec -T db psql -U postgres -c 'create table if not exists books as select 1 as n'").returncode == 0)
 
 
 def test_all_machines_are_lost(site):
@@ -519,7 +519,7 @@ def test_all_machines_are_lost(site):
         site[name].type(f"{join} --zone {zone} && cais setup worker")
     page.follow()
     site.await_health()
-    assert books(site["e"], "exec -T db psql -h /tmp -U postgres -Atc 'select n from books'").stdout == "1\n"
+    assert books(site["e"], "exec -T db psql -U postgres -Atc 'select n from books'").stdout == "1\n"
     wait_until("the built image runs", lambda: books(site["e"], "exec -T web cat /srv/index.html").stdout == "one")
     site["e"].type("cd /mnt/books && cais compose down --volumes")
 
