@@ -280,7 +280,7 @@ static const char *report_wait(struct deploy *deploy, const char *name, const ch
                                       json_pack("{s:s, s:s}", "cluster", CLUSTER, "service", name));
     const char *text = text_at(response, "waits.0.text");
 
-    if (!text || text_equals(text, printed))
+    if (!text || text_equals(printed, text))
         return printed;
     deploy_report(name, text);
     return pool_format(deploy->project, "%s", text);
