@@ -50,7 +50,7 @@ def mistakes_in_aws(service, operation, *words):
     if operation not in operations:
         return [] if operation in NOT_IN_THE_MODELS else [operation]
     members = {f"--{botocore.xform_name(name, '-')}" for name in model["shapes"][operations[operation]["input"]["shape"]]["members"]}
-    shortcuts = {"--protocol", "--port", "--source-group"} if service == "ec2" else set()  # The CLI's own.
+    shortcuts = {"--protocol", "--port", "--cidr", "--source-group"} if service == "ec2" else set()  # The CLI's own.
     return [word for word in words if word.startswith("--") and word not in members | shortcuts]
 
 
