@@ -7,6 +7,7 @@
 
 #include "proto/codec/unpacking.h"
 #include "proto/limits/ecs.h"
+#include "server/api/render.h"
 #include "server/api/state/tables.h"
 #include "server/api/state/tables_write.h"
 #include "server/api/volumes/tables.h"

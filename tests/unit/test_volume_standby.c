@@ -243,7 +243,7 @@ TEST(only_a_backup_that_is_clearly_newer_is_preferred, .rows = 2)
     ck_assert_int_eq(data()->job->from_state, _i == 0);
 }
 
-static const char *const restores[] = {"", "," PLAN, ",'time':9000"};
+static const char *const restores[] = {"", ("," PLAN), ",'time':9000"};
 
 TEST(no_kind_of_restore_runs_beside_a_writer_that_may_be_cut_off, .rows = 6)
 {

@@ -6,6 +6,7 @@
 #include "server/api/operator/settings/stored.h"
 #include "server/api/state/tables.h"
 #include "server/base/err.h"
+#include "server/base/mem.h"
 #include "server/base/text.h"
 #include "server/migrations/state/levels.h"
 #include "server/model/network/cidr.h"

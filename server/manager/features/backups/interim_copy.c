@@ -93,7 +93,7 @@ static char *copy_state(struct interim_copy *interim, uint64_t digest)
     directory.manager = BACKUP_INTERIM;
     directory.is_closing = interim->target->is_closing;
     problem = write_interim(interim->config, &directory, &backup);
-    if (problem)
+    if (!backup)
         return problem;
     if (read_digest(interim->config->env, &after) < 0 || after != digest)
         digest = 0;

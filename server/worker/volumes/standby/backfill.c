@@ -45,6 +45,7 @@ static char *send_next(struct sender *sender, char *name, uint64_t *before_ms)
     scope(message_free) ProtobufCMessage *owned = (ProtobufCMessage *)answer;
     uint64_t parent_ms;
 
+    (void)owned;
     *before_ms = answer && answer->wanted_ms < *before_ms ? answer->wanted_ms : 0;
     if (!answer || *before_ms == 0)
         return problem;

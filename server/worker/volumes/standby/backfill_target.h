@@ -4,6 +4,8 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 #include "proto/volume_standby.pb-c.h"
 
 struct link;

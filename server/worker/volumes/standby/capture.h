@@ -3,6 +3,8 @@
  */
 #pragma once
 
+#include <stdbool.h>
+
 #include "proto/volume.pb-c.h"
 
 /* The volumes of an order that have a directory. The names and `dir` are borrowed. */
