@@ -29,7 +29,7 @@
 #define YEAR_MS                                                                                    \
     (UINT64_C(366) * 24 * 60 * 60 * 1000) /* How far back to search for a missed due time. */
 
-enum { TWIN_RETRY_MS = 60000, TWIN_OVERDUE_MS = 10 * 60000 };
+enum { TWIN_RETRY_MS = 60000, TWIN_OVERDUE_MS = 10 * 60000, SOON_MS = 20000 };
 
 struct backups {
     struct backups_config config;
@@ -372,6 +372,14 @@ static char *refuse_unexported(const State__Backups *known)
                : mem_string(reason);
 }
 
+/* A scheduled backup that is this near makes an interim copy needless. */
+static bool is_due_soon(const struct backups *backups)
+{
+    const uint64_t now_ms = core_loop_wall_ms();
+
+    return backup_plan_next(&backups->plan, now_ms) <= now_ms + SOON_MS;
+}
+
 static char *copier_step(struct backup_job *job, const State__Backups *known)
 {
     struct backups *backups = list_entry(job, struct backups, copier);
@@ -380,7 +388,7 @@ static char *copier_step(struct backup_job *job, const State__Backups *known)
 
     if (!newest || strcmp(newest->manager, job->manager) != 0 || !*newest->directory ||
         strcmp(newest->copy, backups->plan.copy) == 0)
-        return interim_copy_step(&backups->interim, job, known);
+        return is_due_soon(backups) ? NULL : interim_copy_step(&backups->interim, job, known);
     if (newest->uses_recovery_key && !known->is_key_exported)
         return refuse_unexported(known);
     if (awaits_new_backup(backups, known))
