@@ -185,7 +185,7 @@ def test_the_doctor_reports_a_listener_that_its_groups_close(cluster):
 
 
 def test_cais_run_prints_an_address_that_a_stranger_reaches(cluster):
-    printed = cluster.a.run(harness.CAIS, "run", "--dir", cluster.site.path / "m1", "--name", "web", "--count", 1, "--port", "8092:80",
+    printed = cluster.a.run(harness.CAIS, "run", "--dir", cluster.site.path / "m1", "--name", "shown", "--count", 1, "--port", "8092:80",
                             cluster.image, "--", "sh", "-c", SERVE).stdout
     assert re.findall(r"http://([\d.]+):8092\n", printed) == [cluster.a.address] and ".elb.internal:8092\n" in printed
     cluster.wait_reached(cluster.office, cluster.a, 8092)
