@@ -1,4 +1,6 @@
-/* Three workers with stores, and a leader that places standby copies and starts their jobs. */
+/*
+ * Three workers with stores, and a leader that places standby copies and starts their jobs.
+ */
 #pragma once
 
 #include "proto/limits/names.h"
